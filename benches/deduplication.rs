@@ -7,7 +7,9 @@ use criterion::{criterion_group, criterion_main, Criterion, Throughput};
 use metaq::env::real::env;
 use metaq::env::Millis;
 use metaq::proto::message::{encode_record, NewRecord};
-use metaq::store::{open, AppendBatch, Deduplication, LogWriter, Progress, StoreOptions, TagsCode, UniqueSend};
+use metaq::store::{
+    open, AppendBatch, Deduplication, FlushMode, LogWriter, Progress, StoreOptions, TagsCode, UniqueSend,
+};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
@@ -39,8 +41,12 @@ impl Bench {
     fn new() -> Bench {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let directory = TempDir::new().expect("a directory");
-        let options =
-            StoreOptions { index_enabled: false, segment_size: 256 << 20, ..StoreOptions::new(directory.path()) };
+        let options = StoreOptions {
+            flush: FlushMode::Async,
+            index_enabled: false,
+            segment_size: 256 << 20,
+            ..StoreOptions::new(directory.path())
+        };
         let opened = runtime.block_on(open(&env(), options)).expect("an open store");
         let store = opened.store;
         let mut writer = opened.writer;

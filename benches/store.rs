@@ -11,7 +11,8 @@ use metaq::env::{Clock, Millis, OpenMode};
 use metaq::proto::message::{encode_record, NewRecord};
 use metaq::proto::QueueOffset;
 use metaq::store::{
-    open, AppendBatch, EntryForFilter, LogWriter, Opened, Progress, ReadLimits, Store, StoreOptions, TagsCode,
+    open, AppendBatch, EntryForFilter, FlushMode, LogWriter, Opened, Progress, ReadLimits, Store, StoreOptions,
+    TagsCode,
 };
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -35,7 +36,7 @@ fn runtime() -> Runtime {
 }
 
 fn options(root: &Path) -> StoreOptions {
-    StoreOptions { index_enabled: false, segment_size: 256 << 20, ..StoreOptions::new(root) }
+    StoreOptions { flush: FlushMode::Async, index_enabled: false, segment_size: 256 << 20, ..StoreOptions::new(root) }
 }
 
 fn opened(runtime: &Runtime, root: &Path) -> Opened {

@@ -3,7 +3,7 @@ name: metaq
 
 services:
   metaq:
-    image: ${METAQ_IMAGE:-metaq:0.7.0}
+    image: ${METAQ_IMAGE:-metaq:0.8.0}
     command:
       - up
       - --data=/var/lib/metaq/node

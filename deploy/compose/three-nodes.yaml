@@ -2,10 +2,8 @@
 name: metaq-three
 
 x-node: &node
-  image: ${METAQ_IMAGE:-metaq:0.7.0}
+  image: ${METAQ_IMAGE:-metaq:0.8.0}
   environment:
-    # A power cut stops all three at once.
-    METAQ_SET_flushDiskType: SYNC_FLUSH
     # A new volume takes 64 MiB instead of 1 GiB.
     METAQ_SET_newSegmentSizeMax: 67108864
     # For commands in the containers.

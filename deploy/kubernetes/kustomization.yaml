@@ -9,7 +9,7 @@ resources:
 images:
   - name: metaq
     newName: registry.example.com/metaq
-    newTag: 0.7.0
+    newTag: 0.8.0
 
 # A change of either file restarts the pods that read it, one at a time.
 configMapGenerator:

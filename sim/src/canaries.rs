@@ -13,11 +13,12 @@ use serde::Serialize;
 
 use crate::children::{child, in_parallel, ChildRun};
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
+use crate::judge::WHOLE_BATCHES;
 use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::failover::{consumers, lite, owed, standby, teams};
+use crate::scenarios::failover::{consumers, lite, owed, slow_disk, standby, teams};
 use crate::scenarios::nameserver::shared_name;
 use crate::scenarios::pop::inside;
 use crate::scenarios::production::{cuts, replica_groups};
@@ -54,6 +55,7 @@ const HOLDER: &str = "a lock has one holder";
 const OFFSETS: &str = "offsets are what was committed";
 const LETTERS: &str = "failed messages end as dead letters";
 const ON_TIME: &str = "delayed messages are kept and on time";
+const STORED_ONCE: &str = "messages are stored once";
 const WHOLE: &str = "reads give what was written";
 const DENSE: &str = "offsets are dense and unique";
 const AGREE: &str = "queues and log agree";
@@ -88,6 +90,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::NoDirectorySync, "broker_power_cut", &[KEPT, "a broker starts", VOUCHED, SYNCED_IN_TIME]),
     row(Canary::TrustFileLength, "store_power_cut", &[KEPT]),
     row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, SOUND, "consumers get whole messages"]),
+    row(Canary::FailedPagesReused, "failed_sync", &[KEPT, EARLY, DENSE, DURABLE_FIRST, VOUCHED]),
     row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE, DURABLE_FIRST, VOUCHED]),
     row(Canary::NeverSynced, "broker_async_power_cut", &[SYNCED_IN_TIME]),
     row(Canary::DeleteYoungFiles, "retention_rules", &[NEEDLESS, "retention deletes in time"]),
@@ -112,6 +115,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::ExpiredSegmentsHeld, "replication_expired", &["nothing piles up"]),
     row(Canary::SlaveNeverRests, "replication", &["nobody connects without a pause"]),
     row(Canary::BatchItemsUnindexed, "calm", &[LOOKED_UP]),
+    row(Canary::BatchesUnlinked, "batch_power_cut", &[WHOLE_BATCHES]),
+    row(Canary::BatchesUnlinked, "failover_batches", &[WHOLE_BATCHES]),
     row(Canary::SearchFindsLastOfEqual, "calm", &[LOOKED_UP]),
     row(Canary::NoBallast, "disk_too_small", &["a broker makes room for itself", "a broker starts", COPIED]),
     row(Canary::DueKeepsDiskFull, "disk_too_small_due", &["a broker makes room for itself"]),
@@ -151,6 +156,15 @@ pub const ALL: &[Planted] = &[
     row(Canary::WokenUnfiltered, "filters", &[MATCHES]),
     row(Canary::ReplyGoesBack, "requests", &["requests are answered"]),
     row(Canary::OffsetsNotSaved, "members", &[OFFSETS]),
+    row(Canary::CommitsForgotten, "offset_commits", &["a restart undoes no commit that has got its response"]),
+    row(Canary::CommitsNotCopied, "failover_commits", &["an election undoes no commit that has got its response"]),
+    row(Canary::RetryUnsynced, "retries_power_cut", &["a retry outlasts the commit past its message"]),
+    row(Canary::DelayForgetsCopies, "delayed_messages", &["a durable delivery is not repeated", STORED_ONCE]),
+    row(
+        Canary::DelayForgetsCopies,
+        "failover_waiting",
+        &["what waits or is sent again takes effect once", STORED_ONCE],
+    ),
     row(Canary::PullsForCommits, "registers", &[model::FACTS]),
     row(Canary::OffsetsAboveEnd, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OffsetsAboveEnd, "promotion_behind_group", &[DELIVERED]),
@@ -386,6 +400,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::WaitingOutlivesDeletion, "generated", &[model::SHOWN]),
     row(Canary::ShortenedLogTrusted, "fault_matrix", &[failover::TRUSTED]),
     row(Canary::TableLagIgnored, "fault_matrix", &[model::IN_TIME, crate::stage::lasting::GOES_ON]),
+    row(Canary::SlowMasterStays, "failover_slow_disk", &[slow_disk::COSTS_LITTLE]),
+    row(Canary::SlowSlaveRejoins, "failover_slow_disk", &[slow_disk::COSTS_LITTLE]),
     row(Canary::PopPickNotRechecked, "generated", &[model::LEASES]),
     row(Canary::CatalogReleasesEarly, "generated", &[PANIC]),
     row(Canary::JournalNameNotSynced, "many_topics", &["topics are kept"]),

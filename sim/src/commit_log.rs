@@ -21,7 +21,7 @@ pub fn log_length(world: &World, node: NodeId) -> u64 {
     let mut end = 0;
     for (name, bytes) in files {
         let mut at = 0;
-        while let Ok(parsed) = parse(&bytes[at..], BodyCrc::Verify) {
+        while let Ok(parsed) = parse(&bytes[at..], BodyCrc::VerifyRecord) {
             at += match parsed {
                 Parsed::Record(record) => record.bytes().len(),
                 Parsed::Blank { size } => size as usize,

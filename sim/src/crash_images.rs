@@ -221,9 +221,9 @@ fn a_synced_message_survives_whatever_happens_behind_it() {
 
 #[test]
 fn a_new_segment_is_there_before_its_first_message_counts() {
-    let behind = [400, 300, 8, 400, 8].map(Append);
-    assert!(images(&[&[Append(400), Append(400), Sync, Settle], &behind[..]].concat()) >= 100);
-    assert!(images(&[&[Append(400), Append(400), Settle, Append(400), Sync], &behind[..]].concat()) >= 100);
+    let behind = [370, 240, 8, 340, 8].map(Append);
+    assert!(images(&[&[Append(370), Append(370), Sync, Settle], &behind[..]].concat()) >= 100);
+    assert!(images(&[&[Append(370), Append(370), Settle, Append(370), Sync], &behind[..]].concat()) >= 100);
 }
 
 #[test]

@@ -73,7 +73,8 @@ impl Draft {
             expect: Vec::new(),
         };
         let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000), is_usual: false, rows: None };
-        draft.flush(&[FlushDiskType::SyncFlush]);
+        // The plan names the value, so that a kept plan does not depend on the default.
+        draft.flush(&[FlushDiskType::default()]);
         for (key, values) in DRAWN {
             let mut random = draft.random(key);
             // Half of the settings keep their usual value, so that an unusual value is also tested among usual ones.
@@ -314,6 +315,18 @@ impl Draft {
             }
         }
         self
+    }
+
+    /// Joins the sends drawn so far into batches of `len` messages, each of which must be stored whole or not at all.
+    pub(crate) fn batches(&mut self, len: u64) -> &mut Draft {
+        self.each_send(|send| {
+            if !send.message.is_multiple_of(len) {
+                send.manner = SendMode::Batched;
+                send.after_us = 0;
+            }
+        });
+        self.is_usual = true;
+        self.expect(Expect::WholeBatches)
     }
 
     /// Sets the minimum duration of the run, even if its clients finish earlier.

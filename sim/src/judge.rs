@@ -13,7 +13,7 @@ use crate::checkers::{
 use crate::exemptions::{Losses, MovedClocks};
 use crate::history::{Event, Message, Timed};
 use crate::inspect::{at_risk, without_lost, Records};
-use crate::plan::{Client, Expect, Plan};
+use crate::plan::{Expect, Plan, SendMode};
 use crate::random::Stream;
 use crate::trace::What;
 use crate::world::{Verdict, World};
@@ -61,12 +61,12 @@ pub(crate) fn judge_promised(
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
     handed_back_again(&events)?;
-    stored_once(&as_sent(&events, plan))?;
+    stored_once(&as_sent(&events))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
     nothing_skipped(&Losses::of_undone_writes(plan, world, all).without_holes(all.to_vec()))?;
     all_delivered(all, &plan.groups())?;
-    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
+    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, all, acknowledged))
 }
 
 /// Returns the history without the messages that ASYNC_FLUSH may lose: those that were not durable on a master when its
@@ -99,29 +99,33 @@ pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
     history
 }
 
-/// The messages with a delay level. A broker may deliver these again after a crash.
-fn delayed(plan: &Plan) -> BTreeSet<Message> {
-    let sends = plan.clients.iter().flat_map(Client::sends);
-    sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
-}
-
 /// Returns the `Found` events (the messages that the final read of all queues returned) for the check that each message
-/// is stored once. A delayed message may be delivered twice, so each copy gets a separate message number. Retry queues
-/// are left out: a message that was sent back is stored there too, even if its consumer got an error, since the data of
-/// a failed fsync may survive.
-pub fn as_sent(events: &[Event], plan: &Plan) -> Vec<Event> {
-    let delayed = delayed(plan);
-    let found = |event: &Event| match event {
-        Event::Found(message, place @ (queue, offset)) if !queue.topic.starts_with("%RETRY%") => {
-            let copy = if delayed.contains(message) { offset + 1 } else { 0 };
-            Some(Event::Found(message + copy * 1_000_000_000, place.clone()))
-        }
-        _ => None,
-    };
-    events.iter().filter_map(found).collect()
+/// is stored once. Retry queues are left out: a message that was sent back is stored there too, even if its consumer got
+/// an error, since the data of a failed fsync may survive.
+pub fn as_sent(events: &[Event]) -> Vec<Event> {
+    let is_sent = |event: &&Event| matches!(event, Event::Found(_, (queue, _)) if !queue.topic.starts_with("%RETRY%"));
+    events.iter().filter(is_sent).cloned().collect()
 }
 
-fn expected(expect: Expect, plan: &Plan, timed: &[Timed], events: &[Event], acknowledged: u64) -> Verdict {
+pub(crate) const WHOLE_BATCHES: &str = "a batch is whole or absent";
+
+/// Checks that the final read of all queues has found all messages of a batch, or none.
+fn batches_whole(plan: &Plan, events: &[Event]) -> Verdict {
+    let found = events.iter().filter(|event| matches!(event, Event::Found(..)));
+    let found: BTreeSet<Message> = found.filter_map(Event::message).collect();
+    for client in &plan.clients {
+        for batch in client.sends().chunk_by(|_, next| next.manner == SendMode::Batched) {
+            let (kept, lost): (Vec<_>, Vec<_>) =
+                batch.iter().map(|send| send.message).partition(|it| found.contains(it));
+            if !kept.is_empty() && !lost.is_empty() {
+                return Err(Violation::new(WHOLE_BATCHES, format!("{kept:?} are stored without {lost:?}")));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn expected(expect: Expect, plan: &Plan, timed: &[Timed], all: &[Event], acknowledged: u64) -> Verdict {
     let sends = plan.operations() as u64;
     match expect {
         Expect::NoFailures if acknowledged < sends => {
@@ -129,7 +133,7 @@ fn expected(expect: Expect, plan: &Plan, timed: &[Timed], events: &[Event], ackn
         }
         Expect::NoDuplicates => {
             let mut seen = BTreeSet::new();
-            let twice = events.iter().find_map(|event| match event {
+            let twice = timed.iter().find_map(|(_, event)| match event {
                 Event::Consumed(group, message, _) if !seen.insert((group.clone(), *message)) => Some(*message),
                 _ => None,
             });
@@ -137,6 +141,7 @@ fn expected(expect: Expect, plan: &Plan, timed: &[Timed], events: &[Event], ackn
                 Err(Violation::new("a calm run has no duplicates", format!("{message} was delivered twice")))
             })
         }
+        Expect::WholeBatches => batches_whole(plan, all),
         Expect::TimedWithin(millis) => timed_on_time(timed, Some(Duration::from_millis(millis))),
         Expect::AcknowledgedPerMille(share) if acknowledged * 1_000 < sends * share => {
             Err(Violation::new("clients go on", format!("only {acknowledged} of {sends} sends were acknowledged")))

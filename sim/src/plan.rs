@@ -241,6 +241,8 @@ pub enum Expect {
     AcknowledgedPerMille(u64),
     /// No election replaces the first master.
     NoElection,
+    /// Of each batch, all messages are stored or none.
+    WholeBatches,
 }
 
 /// The name of a broker, which is also the name of its master's machine.

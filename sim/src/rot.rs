@@ -1,18 +1,20 @@
-//! Corrupts records in a machine's commit log, at bytes where a checksum or another copy can detect it.
+//! Flips bits in the records of a machine's commit log.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::message::parse;
-use metaq::proto::message::record::{BodyCrc, Parsed, BODY_CRC_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, TOTAL_SIZE_AT};
+use metaq::proto::message::record::{BodyCrc, Parsed, MAGIC_AT, TOTAL_SIZE_AT};
+use metaq::proto::message::{parse, seal};
 
 use crate::disk::disk_of;
 use crate::payload::message_of;
 use crate::random::Stream;
 use crate::well_known::LOG;
 use crate::world::{NodeId, World};
+
+const SIZE_BYTE: Range<usize> = TOTAL_SIZE_AT + 2..TOTAL_SIZE_AT + 3;
 
 /// Flips one bit in each of a few records within `part` of a machine's commit log, and returns the numbers of their
 /// messages. `in_queues` says that the slaves already have these records in their consume queues, so the size field may
@@ -35,14 +37,14 @@ pub fn flip(
             continue;
         }
         let mut at = 0;
-        while let Ok(Parsed::Record(record)) = parse(&bytes[at..], BodyCrc::Verify) {
+        while let Ok(Parsed::Record(record)) = parse(&bytes[at..], BodyCrc::VerifyRecord) {
             let len = record.bytes().len();
             let begins = base + at as u64;
             if let Some(message) = message_of(&record).ok().filter(|_| part.contains(&begins)) {
                 let behind_body = record.topic_bytes().len() + 1 + record.properties_bytes().len() + 2;
                 let body = len - behind_body - record.body().len();
                 let is_whole = begins + len as u64 <= part.end;
-                records.extend(is_whole.then(|| (path.clone(), at, body, record.body().len(), message)));
+                records.extend(is_whole.then(|| (path.clone(), at, body..len - behind_body, len, message)));
             }
             at += len;
         }
@@ -56,16 +58,11 @@ pub fn flip(
         if !hit.insert(message) {
             continue;
         }
-        // Pick a byte whose corruption can be detected: in the magic, the checksum, the physical offset or the body, or
-        // with `in_queues` in the size.
-        let byte = match random.below(if in_queues { 7 } else { 6 }) {
-            0 => MAGIC_AT,
-            1 => BODY_CRC_AT + random.below(4) as usize,
-            2 => PHYSICAL_OFFSET_AT + 7,
-            6 => TOTAL_SIZE_AT + 2,
-            _ => body + random.below(len as u64) as usize,
-        };
-        let _ = world.disk(victim).flip_bit(&path, (record + byte) as u64, random.below(7) as u8);
+        // The header, the body, the topic and the properties, the seal, or with `in_queues` the size.
+        let parts = [MAGIC_AT..body.start, body.clone(), body.end..len, len - seal::SIZE..len, SIZE_BYTE];
+        let part = random.pick(&parts[..parts.len() - usize::from(!in_queues)]);
+        let byte = part.start + random.below(part.len() as u64) as usize;
+        let _ = world.disk(victim).flip_bit(&path, (record + byte) as u64, random.below(8) as u8);
     }
     hit
 }

@@ -41,8 +41,12 @@ pub fn is_drawn(key: &str) -> bool {
 
 /// The broker settings that apply unless a plan overrides them.
 pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
-    // A full disk must not make the broker delete unexpired messages.
-    let fixed = [("cleanFileForciblyEnable", "false".to_owned())];
+    let fixed = [
+        // A full disk must not make the broker delete unexpired messages.
+        ("cleanFileForciblyEnable", "false".to_owned()),
+        // The checkers need to know from the start whether sends wait for slaves. `default_role` tells them later.
+        ("brokerRole", "ASYNC_MASTER".to_owned()),
+    ];
     fixed.into_iter().chain(DRAWN.iter().map(|(key, values)| (*key, values[0].to_owned())))
 }
 

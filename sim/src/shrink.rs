@@ -340,7 +340,7 @@ mod tests {
 
     #[test]
     fn only_settings_that_the_scenario_can_do_without_are_optional() {
-        let mut plan = scenarios::find("broker_power_cut").expect("a scenario").plan(1);
+        let mut plan = scenarios::find("broker_async_power_cut").expect("a scenario").plan(1);
         plan.settings.insert("maxIndexNum".into(), "64".into());
         let optional = optional_settings(&plan);
         assert!(plan.settings.contains_key("flushDiskType") && !optional.contains(&"flushDiskType".into()));

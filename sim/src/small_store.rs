@@ -4,7 +4,7 @@ use metaq::env::{Env, Millis};
 use metaq::proto::message::encode::{encode_record, NewRecord};
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::store::index::KeyQuery;
-use metaq::store::{AppendBatch, AppendResult, FlushMode, LogWriter, Progress, Store, StoreError, StoreOptions};
+use metaq::store::{AppendBatch, AppendResult, LogWriter, Progress, Store, StoreError, StoreOptions};
 
 use crate::payload::body_of;
 use crate::scenarios::store::store_crash::TOPIC;
@@ -20,7 +20,6 @@ pub fn options() -> StoreOptions {
     options.index_slots = 16;
     options.index_entries = 64;
     options.max_message_size = 1_200;
-    options.flush = FlushMode::Sync;
     options
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 
 use self::journal::Journal;
+pub(crate) use self::journal::Journaled;
 use crate::actors::offloaded::Offloaded;
 use crate::env::{Disk, Env, MANY_ROWS};
 use crate::proto::body::config_files::ConfigFile as Content;
@@ -73,7 +74,7 @@ impl Saved {
     /// A text for the response's remark. The first of consecutive failures is also logged.
     pub async fn save(&mut self, content: &impl Content) -> Result<(), String> {
         let written = write(self.file.here(), content.print()).await;
-        self.on_written(written)
+        self.on_written(written).await
     }
 
     /// Like [`Saved::save`], for a table with `rows` entries. A large one is built, serialized and written on a
@@ -90,14 +91,24 @@ impl Saved {
             }
             false => self.file.run(|file| Box::pin(write(file, content().print()))).await,
         };
-        self.on_written(written)
+        self.on_written(written).await
     }
 
-    fn on_written(&mut self, written: Result<ContentId, ConfigSaveError>) -> Result<(), String> {
+    /// Ends the journal after a rewrite of the file, which has its changes now.
+    async fn on_written(&mut self, written: Result<ContentId, ConfigSaveError>) -> Result<(), String> {
+        let written = match (written, &mut self.journal) {
+            (Ok(content), Some(journal)) => {
+                let ended = journal.file.end(content).await;
+                ended
+                    .map(|()| content)
+                    .map_err(|error| format!("cannot empty {}.changes: {error}", self.path.display()))
+            }
+            (written, _) => written.map_err(|error| error.to_string()),
+        };
         self.content = written.as_ref().ok().copied();
         let name = self.path.file_name().unwrap_or_default();
         self.trouble.note(format_args!("save {}", name.display()), &written);
-        written.map(drop).map_err(|error| error.to_string())
+        written.map(drop)
     }
 }
 

@@ -91,11 +91,12 @@ pub fn kind(error: &anyhow::Error) -> Kind {
 }
 
 /// Whether the error is transient: the server has not decided on the request, has not confirmed it, or has changed its
-/// role meanwhile.
+/// role meanwhile. A message that may be stored is no such case, because a repeat would store it again.
 pub(super) fn is_transient(error: &anyhow::Error) -> bool {
     let cause = error.downcast_ref::<Error>();
-    kind(error) == Kind::Unreachable
-        || matches!(cause.and_then(Error::reason), Some(Reason::NotConfirmed | Reason::UserUnchecked))
+    let reason = cause.and_then(Error::reason);
+    kind(error) == Kind::Unreachable && reason != Some(Reason::OutcomeUnknown)
+        || matches!(reason, Some(Reason::NotConfirmed | Reason::UserUnchecked))
         || matches!(
             cause.and_then(Error::code),
             Some(response::SYSTEM_BUSY | response::SERVICE_NOT_AVAILABLE | response::CONTROLLER_NOT_LEADER)
@@ -111,6 +112,7 @@ fn client_kind(error: &Error) -> Kind {
         | Error::TimedOut { .. }
         | Error::Disconnected { .. }
         | Error::Busy { .. } => Kind::Unreachable,
+        _ if error.reason() == Some(Reason::OutcomeUnknown) => Kind::Unreachable,
         _ => Kind::Refused,
     }
 }
@@ -155,7 +157,7 @@ fn client_hint(error: &Error) -> Option<&'static str> {
             Some("`metaq cluster health` shows which brokers are registered and which have no master")
         }
         Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
-            Some("`metaq cluster health` shows which brokers respond")
+            Some("`metaq cluster health` shows which brokers respond, and slow disks")
         }
         Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
         Error::Refused { code, .. } => refusal_hint(*code, error.reason()),
@@ -186,6 +188,7 @@ fn refusal_hint(code: i32, reason: Option<Reason>) -> Option<&'static str> {
         (Some(Reason::TopicLimit), _) => "an administrator raises the limit with `metaq user update --topics`",
         (Some(Reason::SqlFilterDisabled), _) => "SQL92 filters need `enablePropertyFilter=true` in broker.conf",
         (Some(Reason::NotConfirmed), _) => "repeat the command when `metaq cluster health` shows no failure",
+        (Some(Reason::OutcomeUnknown), _) => "`metaq cluster health` shows slow disks and missing slaves",
         (Some(Reason::BucketBusy), _) => "see `metaq tier status`",
         (None, response::NO_PERMISSION) => {
             "`metaq cluster health` shows a pause or a retirement; otherwise `metaq topic show TOPIC` shows the permission, \

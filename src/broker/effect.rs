@@ -18,6 +18,8 @@ pub enum Effect {
     PersistGroups,
     /// Write `consumerOffset.json` now and not with the next regular save.
     PersistOffsets,
+    /// Save the offsets whose commits wait for a response, at a cost that does not depend on the size of their table.
+    PersistCommits,
     /// Write `queueLocks.json` before a newly granted lock is reported to its client.
     PersistLocks,
     /// Register with all NameServers now, with the topics as they are when this effect is performed.

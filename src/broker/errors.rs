@@ -107,6 +107,8 @@ pub enum BrokerError {
     ServiceNotAvailable { disk: String },
     #[error("store failed: {what}")]
     StoreFailed { what: String },
+    #[error("store failed: {what}")]
+    OutcomeUnknown { what: String },
 
     // Ending transactions.
     #[error("Find prepared transaction message failed")]
@@ -383,6 +385,7 @@ impl BrokerError {
             | TimerRecallsFull { .. }
             | NotAcceptingYet { .. }
             | StoreFailed { .. }
+            | OutcomeUnknown { .. }
             | Sql92Disabled
             | NoRecord { .. }
             | CommitLocked { .. }
@@ -421,6 +424,7 @@ impl BrokerError {
             BrokerError::TopicLimit { .. } => Some(Reason::TopicLimit),
             BrokerError::Sql92Disabled => Some(Reason::SqlFilterDisabled),
             BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
+            BrokerError::OutcomeUnknown { .. } => Some(Reason::OutcomeUnknown),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
             // The actor that saves the tables reports a failure only as a text, and its message type is released API
             // that cannot change. So the reason is derived from that text.

@@ -3,15 +3,18 @@
 //! The master numbers each change that must survive a failover with a *stamp*. A slave's long poll, a [`TableChangeRequest`],
 //! names the stamp up to which it has saved the tables, and the response is [`TableChanges`]. Topics and groups come as deltas
 //! if the master still has those and they fit a page. Offsets and delay progress change with every message, so they get
-//! no stamp, and the slave decides how often to fetch them.
+//! no stamp, and the slave decides how often to fetch them. Only a commit that waits for its response gets a stamp, and
+//! its entry comes as [`Commits`].
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::clients::CopiedSubscription;
+use super::offsets::OffsetTable;
 use crate::config::promises::Values;
 use crate::env::Millis;
+use crate::proto::body::accounts::OffsetEntries;
 use crate::proto::body::group_history::{GroupEntry, StartChange};
 use crate::proto::body::{DataVersion, TopicConfig};
 use crate::proto::pages::{json_len, PAGE_BYTES};
@@ -56,6 +59,8 @@ pub(crate) struct TableChangeRequest {
     /// The slave takes a group's changed starts without its whole entry. Older releases do not.
     #[serde(default)]
     pub takes_starts: bool,
+    /// The [`Commits::count`] that the slave has saved. Standbys and older releases take no commits.
+    pub commits: Option<u64>,
 }
 
 impl TableChangeRequest {
@@ -104,6 +109,23 @@ impl<V: Serialize> Delta<V> {
     }
 }
 
+/// The commits of consumer offsets that have waited for a response since a slave's last copy.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+pub(crate) struct Commits {
+    /// The number of such commits in the master's run.
+    pub count: u64,
+    /// `None` if the slave has to fetch and save all offsets.
+    pub entries: Option<OffsetEntries>,
+}
+
+impl Commits {
+    /// The commits after the first `seen`. Entries that would exceed `PAGE_BYTES` are left out.
+    pub(crate) fn of(offsets: &OffsetTable, seen: Option<u64>) -> Commits {
+        let entries = seen.and_then(|seen| offsets.awaited_since(seen));
+        Commits { count: offsets.awaited_commits(), entries: entries.filter(|it| json_len(it) <= PAGE_BYTES) }
+    }
+}
+
 /// The response to a slave's WAIT_TABLE_CHANGE. Anything fetched from this master afterwards includes all changes up to
 /// number `stamp`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -119,6 +141,9 @@ pub(crate) struct TableChanges {
     /// With `groups`: the starts that have changed.
     #[serde(default)]
     pub starts: Vec<StartChange>,
+    /// Present if the slave has asked for commits. Older releases send none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commits: Option<Commits>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
     pub writable: Option<bool>,
     /// The master's `unfinishedRetirement` setting, which is set while a `metaq broker retire` has closed the replica

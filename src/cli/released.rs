@@ -1,17 +1,15 @@
-//! Tests that the commands and flags of every release still parse. tests/released/README.md says how to add a release.
+//! Tests that the commands and flags of the snapshot still parse. tests/released/README.md says how to write it anew.
 //!
-//! Each line of a release's list is a command with its required arguments, followed by optional ones, each after ` | `.
+//! Each line of the snapshot is a command with its required arguments, followed by optional ones, each after ` | `.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::{Arg, Command, CommandFactory};
 
 use super::Cli;
 use crate::env::{real, OpenMode};
 
-/// The folders in tests/released that have a list. Each list has only what is new in its release.
-const RELEASES: [&str; 6] = ["1", "5", "6", "7", "8", "9"];
+const SNAPSHOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/interface/commands.txt");
 const LIST_BYTES_MAX: usize = 1 << 20;
 /// Sample values for arguments without a list of values. An argument is tested with each sample that it accepts, or
 /// only with the first if it accepts any text.
@@ -44,58 +42,29 @@ fn check(root: &mut Command, line: &str) -> Result<(), clap::Error> {
     }
 }
 
-/// The command lines of these releases, each with at most one of its further arguments.
-fn released_lines<'a>(releases: impl IntoIterator<Item = &'a str>) -> BTreeSet<String> {
-    let mut lines = BTreeSet::new();
-    for release in releases {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release).join("commands.txt");
-        let list = String::from_utf8(real::env().disk.read_to_end(&path, LIST_BYTES_MAX).unwrap()).unwrap();
-        for line in list.lines() {
-            let mut parts = line.split(" | ");
-            let command = parts.next().expect("a line has a command");
-            lines.insert(command.to_owned());
-            lines.extend(parts.map(|more| format!("{command} {more}")));
-        }
-    }
-    lines
-}
-
-/// The part of a list that is not among the `earlier` command lines.
-fn new_part(list: &str, earlier: &BTreeSet<String>) -> String {
-    let mut text = String::new();
-    for line in list.lines() {
-        let mut parts = line.split(" | ");
-        let command = parts.next().expect("a line has a command");
-        let new = parts.filter(|more| !earlier.contains(&format!("{command} {more}")));
-        let new: String = new.map(|more| format!(" | {more}")).collect();
-        if !new.is_empty() || !earlier.contains(command) {
-            text += &format!("{command}{new}\n");
-        }
-    }
-    text
-}
-
 #[test]
-fn every_released_command_and_flag_parses() {
-    let mut root = Cli::command();
+fn every_command_and_flag_of_the_snapshot_parses() {
+    let disk = real::env().disk;
+    let mut list = List { root: Cli::command(), text: String::new(), unlisted: Vec::new() };
+    list.add(&Cli::command(), "metaq");
+    assert_eq!(list.unlisted, [""; 0], "add a value to SAMPLES");
+    if std::env::var_os("METAQ_WRITE_INTERFACE").is_some() {
+        disk.open(Path::new(SNAPSHOT), OpenMode::Truncate).unwrap().write_at(0, list.text.as_bytes()).unwrap();
+    }
+
+    let snapshot = String::from_utf8(disk.read_to_end(Path::new(SNAPSHOT), LIST_BYTES_MAX).unwrap()).unwrap();
     let mut broken = Vec::new();
-    for line in released_lines(RELEASES) {
-        broken.extend(check(&mut root, &line).err().map(|error| format!("{line}: {error}")));
+    for line in snapshot.lines().flat_map(command_lines) {
+        broken.extend(check(&mut list.root, &line).err().map(|error| format!("{line}: {error}")));
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
 }
 
-/// `METAQ_WRITE_RELEASED=DIR` writes the commands and flags that no earlier release has into that folder.
-#[test]
-fn every_present_flag_can_be_listed_for_a_release() {
-    let mut list = List { root: Cli::command(), text: String::new(), unlisted: Vec::new() };
-    list.add(&Cli::command(), "metaq");
-    if let Some(folder) = std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from) {
-        let earlier = released_lines(RELEASES.into_iter().take_while(|release| !folder.ends_with(release)));
-        let file = real::env().disk.open(&folder.join("commands.txt"), OpenMode::Truncate).unwrap();
-        file.write_at(0, new_part(&list.text, &earlier).as_bytes()).unwrap();
-    }
-    assert_eq!(list.unlisted, [""; 0], "add a value to SAMPLES");
+/// The command of one line of the snapshot: alone, and with each of its optional arguments.
+fn command_lines(line: &str) -> Vec<String> {
+    let mut parts = line.split(" | ");
+    let command = parts.next().expect("a line has a command");
+    parts.map(|more| format!("{command} {more}")).chain([command.to_owned()]).collect()
 }
 
 struct List {

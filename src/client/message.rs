@@ -83,7 +83,8 @@ impl Message {
     }
 
     /// With `true` (the default), the broker responds after the fsync and replication that its settings require. With
-    /// `false` it responds as soon as it has appended the message.
+    /// `false`, a broker with `allowUnconfirmedSends`, or one of Apache's, responds as soon as it has appended the
+    /// message.
     pub fn wait_stored(self, wait: bool) -> Message {
         self.property(properties::WAIT, if wait { "true" } else { "false" })
     }

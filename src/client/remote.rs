@@ -72,7 +72,7 @@ impl Shared {
         }
     }
 
-    /// Commits an offset, and waits for the broker's response.
+    /// Commits an offset, and waits for the broker's response. metaq responds once it has saved the offset.
     pub async fn commit(&self, group: &str, queue: &MessageQueue, offset: i64) -> Result<(), Error> {
         let header = UpdateConsumerOffset {
             consumer_group: group.into(),

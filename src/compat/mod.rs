@@ -1,7 +1,7 @@
 //! Released paths of items that have moved or changed, so that programs written against a release keep working.
 //!
 //! Nothing here decides anything, and no product code uses it: other modules only re-export it, and
-//! `BrokerHandle::shared` hands out the [`Shared`] facade. `tests/released/` lists what has to stay.
+//! `BrokerHandle::shared` hands out the [`Shared`] facade.
 
 mod adapters;
 pub(crate) mod admin;

@@ -124,8 +124,7 @@ const BROKER: &[Refused] = &[
     unless("enableLmq", OFF, "light message queues"),
     unless("enableMultiDispatch", OFF, "light message queues"),
     unless("enableConsumeQueueExt", OFF, "consume queue extension files"),
-    unless("enabledAppendPropCRC", OFF, "checksum over message properties"),
-    unless("forceVerifyPropCRC", OFF, "checksum over message properties"),
+    unless("forceVerifyPropCRC", OFF, "refusal of records without a checksum over their properties"),
     unless("timerPrecisionMs", &["1000"], "timer precision other than one second"),
     // Delivery.
     unless("timerStopEnqueue", OFF, "switch that pauses the timer"),

@@ -23,8 +23,10 @@ pub use extra::{BrokerSettings, ExtraConfig};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum BrokerRole {
-    /// A master that acknowledges a send without waiting for slaves.
+    /// An `AsyncMaster` until a slave has caught up with it, and a `SyncMaster` from then on.
     #[default]
+    Master,
+    /// A master that acknowledges a send without waiting for slaves.
     AsyncMaster,
     /// A master that acknowledges a send once slaves have replicated it.
     SyncMaster,
@@ -37,9 +39,9 @@ pub enum BrokerRole {
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum FlushDiskType {
     /// Once the message is in the page cache.
-    #[default]
     AsyncFlush,
     /// After the message's fsync.
+    #[default]
     SyncFlush,
 }
 
@@ -49,7 +51,7 @@ pub(crate) const SEGMENT_SIZE_KEY: &str = "mappedFileSizeCommitLog";
 pub(super) const BODY_BYTES_MAX: u32 = (MAX_FRAME_LEN - (64 << 10)) as u32;
 
 settings! {
-    /// Settings of a broker, with RocketMQ's keys and defaults. Times are in milliseconds, sizes in bytes, unless a key's
+    /// Settings of a broker, with RocketMQ's keys. Times are in milliseconds, sizes in bytes, unless a key's
     /// comment says otherwise. [`BrokerSettings`] holds these and the remaining keys.
     BrokerConfig;
 
@@ -62,9 +64,10 @@ settings! {
     broker_name: String = String::new();
     /// 0 for the master, above 0 for a slave. With automatic failover, it does not say which member is the master.
     broker_id: u64 = 0;
-    /// `ASYNC_MASTER`, `SYNC_MASTER` (a send waits for slaves) or `SLAVE`. A running master can switch between the
-    /// first two without a restart. With automatic failover, it is `SLAVE` at every member, and elections decide.
-    broker_role: BrokerRole = BrokerRole::AsyncMaster;
+    /// `SYNC_MASTER` (a send waits for slaves), `ASYNC_MASTER` (it never does), `SLAVE`, or `MASTER`: a `SYNC_MASTER`
+    /// once it has had a slave in sync, also after a restart. A running master shows which of the first two it is, and
+    /// switches without a restart. With automatic failover, it is `SLAVE` at every member, and elections decide.
+    broker_role: BrokerRole = BrokerRole::Master;
     /// Address advertised to clients. If empty, the listen address, or one of the machine's addresses if that is a
     /// wildcard. Without failover, a change by request reaches the routes at once.
     #[serde(rename = "brokerIP1")]
@@ -192,7 +195,8 @@ settings! {
     /// Size of the part of the log that counts as recent for the limits of pulls, in percent of the machine's
     /// memory.
     access_message_in_memory_max_ratio: u32 = 40, live, clamp(0, 100), unit("%");
-    /// Interval between writes of the consumer offsets to disk, in ms.
+    /// Interval between writes of the consumer offsets to disk, in ms. A commit that asks for a response is saved at
+    /// once.
     flush_consumer_offset_interval: u64 = 5_000, floor(100), unit("ms");
     /// Interval between writes of the delay levels' offsets to disk, in ms.
     flush_delay_offset_interval: u64 = 10_000, floor(100), unit("ms");
@@ -221,8 +225,9 @@ settings! {
     mapped_file_size_commit_log: u64 = 1 << 30, store, max(i32::MAX as u64, "below 2 GiB"), unit("bytes");
     /// Size of a consume queue file, in bytes; a multiple of 20.
     mapped_file_size_consume_queue: u64 = 6_000_000, store, max(i32::MAX as u64, "below 2 GiB"), unit("bytes");
-    /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache.
-    flush_disk_type: FlushDiskType = FlushDiskType::AsyncFlush;
+    /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache, so a
+    /// power cut can lose it. `metaq up --temporary` defaults to `ASYNC_FLUSH`.
+    flush_disk_type: FlushDiskType = FlushDiskType::SyncFlush;
     /// Interval between fsyncs of the commit log under `ASYNC_FLUSH`, in ms.
     flush_interval_commit_log: u64 = 500, live, clamp(10, 10_000), unit("ms");
     /// Hours of the day at which expired segments are deleted, separated by `;`.
@@ -324,12 +329,20 @@ impl BrokerConfig {
         }
     }
 
-    /// The number of replicas that a send waits for, including the master.
+    /// The number of replicas that a send waits for, including the master. For a `MASTER`, it holds only until that has
+    /// had a slave in sync.
     pub fn replicas_needed(&self) -> usize {
-        match (self.broker_role, self.in_sync_replicas) {
-            (BrokerRole::SyncMaster, 0) => 2,
-            (BrokerRole::SyncMaster, needed) => needed as usize,
-            _ => 1,
+        match self.broker_role {
+            BrokerRole::SyncMaster => self.sync_replicas(),
+            BrokerRole::Master | BrokerRole::AsyncMaster | BrokerRole::Slave => 1,
+        }
+    }
+
+    /// The number of replicas that a send waits for at a `SYNC_MASTER`, including the master.
+    pub(crate) fn sync_replicas(&self) -> usize {
+        match self.in_sync_replicas {
+            0 => 2,
+            needed => needed as usize,
         }
     }
 

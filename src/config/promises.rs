@@ -119,7 +119,7 @@ mod tests {
         let usual = of(&with(""));
         let longer = of(&with("fileReservedTime=720"));
         assert!(is_less(&usual, &longer));
-        assert!(is_less(&longer, &of(&with("flushDiskType=SYNC_FLUSH"))));
+        assert!(is_less(&of(&with("fileReservedTime=720\nflushDiskType=ASYNC_FLUSH")), &usual));
         assert!(!is_less(&longer, &usual));
         assert!(!is_less(&usual, &Values::new()), "an older master names none");
     }

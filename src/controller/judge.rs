@@ -277,7 +277,14 @@ impl Judge {
             })
         };
         let next = applicants.find(|it| is_new(it) && is_last(it) && !is_twin(it) && admit_store(group, it).is_ok());
-        next.map(|application| Step::Start(Box::new(application.clone())))
+        let mut application = next?.clone();
+        // A member that has crashed under ASYNC_FLUSH may lack confirmed messages until it has caught up. A further
+        // restart with SYNC_FLUSH does not bring them back, even after a clean stop.
+        let before = group.members.iter().find(|(_, member)| member.store == application.member.store);
+        if let Some((_, before)) = before.filter(|(id, _)| group.doubted.contains(id)) {
+            application.member.sync_flush &= before.sync_flush;
+        }
+        Some(Step::Start(Box::new(application)))
     }
 
     fn election(&self, groups: &Groups, name: &str, group: &Group, now: Millis) -> Option<Step> {

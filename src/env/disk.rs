@@ -4,7 +4,7 @@
 //! [`Disk::sync_dir`] succeeded after the file got its name. A mere process crash loses nothing that was written.
 //!
 //! After a failed fsync, the state of the unsynced bytes is unknown. A later fsync that succeeds proves nothing about
-//! them.
+//! them, and even a new write to their pages may not reach the device until [`File::forget_cached`] has dropped those.
 
 use std::future::Future;
 use std::io;
@@ -191,6 +191,9 @@ pub(crate) async fn offload_if_many<T: Send + 'static>(
 /// A held [`Disk::lock`].
 pub trait FileLock: Send + Sync + 'static {}
 
+/// The largest unit in which the kernel caches a file, with pages of 4 KiB.
+pub const FOLIO_MAX: u64 = 2 << 20;
+
 /// An open file.
 pub trait File: Send + Sync + 'static {
     /// Length in bytes.
@@ -211,6 +214,12 @@ pub trait File: Send + Sync + 'static {
 
     /// Starts to read a range into the page cache and does not wait for it, so that the device can work on several at once.
     fn prefetch(&self, _at: u64, _len: u64) {}
+
+    /// Writes a range's dirty pages back, and drops the range from the page cache. Later writes then go to pages that no
+    /// failed fsync has touched. The kernel drops only whole folios, so align the range to [`FOLIO_MAX`]. The call blocks.
+    fn forget_cached(&self, _at: u64, _len: u64) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Writes all of `bytes` at position `at`, making the file longer if needed. A failed call may have written a part.
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()>;
@@ -242,6 +251,11 @@ pub trait File: Send + Sync + 'static {
     /// Makes everything written so far, the length included, survive a power cut. Covers writes made through
     /// mappings of the file too.
     fn sync(&self) -> BoxFuture<'static, io::Result<()>>;
+
+    /// [`File::sync`] on the thread that polls the future, for work in [`Disk::offload`]. It saves two wake-ups of threads.
+    fn sync_here(&self) -> BoxFuture<'_, io::Result<()>> {
+        self.sync()
+    }
 
     /// Maps the first `len` bytes, readable and writable. The file must not be cut below `len` while it is mapped.
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>>;

@@ -21,6 +21,8 @@ pub enum Canary {
     ReviveDeletedTopics,
     /// A failed fsync is treated as a success.
     IgnoreSyncError,
+    /// Recovery writes the unsynced tail of the log to the cached pages that a failed fsync has touched.
+    FailedPagesReused,
     /// Recovery does not compare bodies with their checksums.
     SkipChecksums,
     /// Recovery leaves queue entries of records that are not in the log any more.
@@ -75,6 +77,10 @@ pub enum Canary {
     LateCommitCounts,
     /// Consumer offsets are not saved.
     OffsetsNotSaved,
+    /// A start does not replay the journal of `consumerOffset.json`.
+    CommitsForgotten,
+    /// A slave acknowledges the master's commits of consumer offsets without taking them.
+    CommitsNotCopied,
     /// A query for a group's offset returns its pull offset instead of its committed offset.
     PullsForCommits,
     /// After a crash or a promotion, committed offsets beyond the end of their queue are not lowered.
@@ -235,6 +241,8 @@ pub enum Canary {
     AnswerNamesFirstQueue,
     /// The items of a batch get into the index without their own keys.
     BatchItemsUnindexed,
+    /// The records of a client's batch are not linked, so that a crash or a promotion can keep half of them.
+    BatchesUnlinked,
     /// A search by time finds the last of the messages of one millisecond, not the first.
     SearchFindsLastOfEqual,
     /// No disk space is reserved for the writes that must precede a segment's deletion.
@@ -249,6 +257,10 @@ pub enum Canary {
     DueIntoRemovedQueue,
     /// Delay progress is saved before the deliveries that it counts are synced.
     DelayProgressUnsynced,
+    /// A new master does not search the commit log for the delayed messages that were delivered.
+    DelayForgetsCopies,
+    /// Under ASYNC_FLUSH, a retry or a dead letter is acknowledged before its fsync.
+    RetryUnsynced,
     /// The timer log says that a message is delivered before its copy is synced.
     TimerDoneUnsynced,
     /// The queue table is saved without an fsync of the queue files.
@@ -461,6 +473,10 @@ pub enum Canary {
     ShortenedLogTrusted,
     /// Only a lag of the log makes a slave leave the in-sync set, not one of the tables.
     TableLagIgnored,
+    /// A master keeps its role although its own fsyncs hold up the sends.
+    SlowMasterStays,
+    /// A slave with a slow disk returns to the in-sync set whenever it has caught up.
+    SlowSlaveRejoins,
     /// Only a FIFO receive checks whether another one has taken its messages while it read them.
     PopPickNotRechecked,
     /// A change of the catalog releases segments before it is confirmed and fsynced.
@@ -509,7 +525,7 @@ pub enum Canary {
     YoungStartNotSaved,
     /// A member goes on in a new topic with its offset from the deleted topic of that name.
     StaleOffsetCounts,
-    /// With failover, a send with `WAIT=false` is acknowledged before the in-sync set has it.
+    /// A send with `WAIT=false` is acknowledged at once, although `allowUnconfirmedSends` is off.
     ClientChoosesDurability,
     /// Without failover, only the send that creates a topic waits until the topic is saved.
     UnsavedTopicTakesSends,
@@ -583,9 +599,7 @@ impl std::fmt::Debug for Canaries {
 #[cfg_attr(feature = "sim", derive(Debug, serde::Serialize, serde::Deserialize))]
 #[non_exhaustive]
 pub enum BuggifySite {
-    /// The log writer commits a batch alone, without group commit.
-    ShortBatch,
-    /// The log writer waits some milliseconds before it commits.
+    /// An fsync of the log begins some milliseconds late.
     LateFlush,
     /// Consume queue entries and the checkpoint are written right after a batch.
     EarlyUpkeep,

@@ -28,6 +28,7 @@ mod published;
 #[cfg(feature = "client")]
 pub mod real;
 mod retry;
+mod slow_syncs;
 mod rng;
 mod shared_name;
 mod connection_slots;
@@ -47,7 +48,7 @@ pub use clock::{Clock, Millis};
 pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
-pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space, FOLIO_MAX};
 pub(crate) use failures::Failures;
 pub use faults::Faults;
 #[doc(hidden)]
@@ -73,6 +74,7 @@ pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
 pub(crate) use shared_name::{only_name, Pinned};
+pub(crate) use slow_syncs::{SlowSync, SlowSyncs};
 pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, StartError, TaskScope};
 pub(crate) use task::spawn;
 #[cfg(feature = "sim")]
@@ -96,6 +98,8 @@ pub struct Env {
     bucket: Option<Arc<dyn Bucket>>,
     /// The background jobs that are failing now. Each broker has its own list.
     pub(crate) failures: Failures,
+    /// The slow fsyncs of the commit log. Each broker has its own.
+    pub(crate) slow_syncs: SlowSyncs,
     /// At a broker, the same object as `clock`, with its concrete type. `None` elsewhere.
     pub(crate) checked_clock: Option<Arc<CheckedClock>>,
     descriptors: Arc<Descriptors>,
@@ -116,6 +120,7 @@ impl Env {
             faults: None,
             bucket: None,
             failures: Failures::default(),
+            slow_syncs: SlowSyncs::default(),
             checked_clock: None,
             descriptors: Descriptors::new(|| usize::MAX),
             names: Arc::default(),
@@ -155,6 +160,11 @@ impl Env {
     /// The same environment with an empty list of failures, for one of several brokers in a process.
     pub(crate) fn with_own_failures(&self) -> Self {
         Env { failures: Failures::default(), ..self.clone() }
+    }
+
+    /// The same environment without slow fsyncs, for one of several brokers in a process.
+    pub(crate) fn with_own_slow_syncs(self) -> Self {
+        Env { slow_syncs: SlowSyncs::default(), ..self }
     }
 
     /// The same environment with a [`CheckedClock`], for one broker.

@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::replicas::Needed;
+use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::proto::body::config_files::ConfigFile;
 
 /// The maximum number of slave ids that are saved.
@@ -16,7 +18,8 @@ const SLAVES_MAX: usize = 256;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ReplicaGroup {
-    /// The number of brokers, including the master, that must have a message before it is acknowledged; 0 if unknown.
+    /// The number of brokers, including the master, that must have a message before it is acknowledged. It is 0
+    /// if unknown, or while a `MASTER` has had no slave in sync.
     pub nodes_needed: usize,
     /// The id that the master had before it was promoted; 0 if it never was.
     pub promoted_id: u64,
@@ -38,11 +41,32 @@ impl ReplicaGroup {
         }
     }
 
+    /// The replicas that the sends of a broker with these settings wait for.
+    pub(crate) fn needed_with(&self, config: &BrokerConfig) -> Needed {
+        match config.broker_role {
+            BrokerRole::Master if self.nodes_needed > 1 => Needed::Now(config.sync_replicas()),
+            BrokerRole::Master => Needed::WithSlave(config.sync_replicas()),
+            BrokerRole::AsyncMaster | BrokerRole::SyncMaster | BrokerRole::Slave => {
+                Needed::Now(config.replicas_needed())
+            }
+        }
+    }
+
+    /// Records the replicas that the master's sends wait for.
+    pub(crate) fn set_needed(&mut self, needed: Needed) {
+        self.nodes_needed = match needed {
+            Needed::Now(count) => count,
+            Needed::WithSlave(_) => 0,
+        };
+    }
+
     /// Returns the slaves that are not in `present`, if they alone could have formed a quorum with the master. They may
     /// then be the only slaves that have an acknowledged message.
     pub fn decisive_absentees(&self, present: &BTreeSet<u64>) -> Option<Vec<u64>> {
         let absent: Vec<u64> = self.slaves.difference(present).copied().collect();
-        (self.nodes_needed > 1 && absent.len() >= self.nodes_needed - 1).then_some(absent)
+        // A `MASTER` may have begun to wait for an absent slave before this copy was told.
+        let needed = if self.nodes_needed == 0 { 2 } else { self.nodes_needed };
+        (needed > 1 && absent.len() >= needed - 1).then_some(absent)
     }
 }
 
@@ -57,6 +81,7 @@ mod tests {
             group.decisive_absentees(&present.iter().copied().collect())
         };
         assert_eq!(absent(1, &[1]), None, "nothing was promised of slaves");
+        assert_eq!(absent(0, &[1, 2]), Some(vec![3]), "the master may have waited for it");
         assert_eq!(absent(2, &[1, 2, 3]), None);
         assert_eq!(absent(2, &[1, 2]), Some(vec![3]));
         assert_eq!(absent(3, &[1, 2]), None, "of two slaves that have a message one is here");

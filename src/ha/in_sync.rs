@@ -11,9 +11,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::slowness::Slowness;
 use crate::env::{debug_invariant, invariant, Canaries, Canary, Millis};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
+
+/// A slave that was slow twice in a row stays out of the set for this many times `haMaxTimeSlaveNotCatchup`, unless it
+/// proves fast again. Between two sends, even the slowest slave has caught up.
+const SLOW_STAYS_OUT_FACTOR: u64 = 5;
 
 /// Measures how long a position, such as a slave's acknowledged offset, has lagged behind a moving target.
 #[derive(Clone, Copy, Debug, Default)]
@@ -41,6 +46,8 @@ impl LagTimer {
 pub(crate) struct MasterLog {
     pub min: u64,
     pub confirmed: u64,
+    /// Up to where the log is fsynced.
+    pub flushed: u64,
     pub end: u64,
     /// `minInSyncReplicas`.
     pub min_in_sync: usize,
@@ -57,8 +64,11 @@ struct Slave {
     lost_before: u64,
     acked: Option<u64>,
     stamp: u64,
-    log_lag: LagTimer,
+    log_lag: Slowness,
     tables_lag: LagTimer,
+    /// Whether changes of tables wait for this slave although it is outside the set. Commits can raise the stamp all
+    /// the time, and a slave that nobody waits for would always be one behind.
+    is_joining: bool,
 }
 
 pub(crate) struct InSyncSet {
@@ -77,6 +87,9 @@ pub(crate) struct InSyncSet {
     /// The highest log position and the highest metadata stamp (change number) that were ever returned as replicated.
     highest_confirmed: (u64, u64),
     unconfirmed: LagTimer,
+    /// How far the master's fsyncs lag behind those of its slaves.
+    own_lag: Slowness,
+    ticked_at: Millis,
     /// Since when the in-sync set has been too small, or has had a disconnected or lagging member.
     short_since: Option<Millis>,
     canaries: Canaries,
@@ -96,6 +109,8 @@ impl InSyncSet {
             stamp: 1,
             highest_confirmed: (0, 1),
             unconfirmed: LagTimer::default(),
+            own_lag: Slowness::default(),
+            ticked_at: Millis(0),
             short_since: None,
             canaries,
         }
@@ -217,7 +232,9 @@ impl InSyncSet {
     /// Returns the stamp (change number) up to which the whole in-sync set has saved the metadata tables. The caller
     /// may confirm up to the result.
     pub(crate) fn tables_replicated(&mut self) -> u64 {
-        let replicated = self.least(self.stamp, |slave| slave.stamp);
+        let joining = self.slaves.values().filter(|slave| slave.is_joining);
+        let limit = joining.map(|slave| slave.stamp.max(self.highest_confirmed.1)).fold(self.stamp, u64::min);
+        let replicated = self.least(limit, |slave| slave.stamp);
         debug_invariant!(
             self.is_held_by_every_set(replicated, |slave| slave.stamp),
             "INV-FO-8: a member that may be elected lacks a confirmed change of a table"
@@ -239,14 +256,67 @@ impl InSyncSet {
         }
         for slave in self.slaves.values_mut() {
             // The `+ 1` makes a slave that has never reported lag even behind an empty log.
-            slave.log_lag.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, now);
+            slave.log_lag.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, self.lag_ms_max, now);
             slave.tables_lag.note(slave.stamp, self.stamp, now);
         }
         self.unconfirmed.note(own.confirmed, own.end, now);
+        if self.was_paused(now) {
+            self.own_lag = Slowness::default();
+        }
+        self.ticked_at = now;
+        self.own_lag.note(own.flushed, self.synced_without_master(), self.own_lag_ms_max(), now);
         let is_gone =
             |id| id != self.own && self.slave(id).is_none_or(|it| it.connection.is_none() || self.lags(it, now));
         let is_short = !self.is_large_enough() || self.counted().any(is_gone);
         self.short_since = self.short_since.or(Some(now)).filter(|_| is_short);
+        self.note_joining(own, now);
+    }
+
+    /// A slave is joining from when it lacks only the newest tables, until it is trusted or falls behind.
+    fn note_joining(&mut self, own: MasterLog, now: Millis) {
+        let is_joining = |id: u64| {
+            self.slave(id).is_some_and(|slave| {
+                let keeps_up = slave.connection.is_some() && !self.lags(slave, now);
+                // A slave's first copy of the tables can take long.
+                let begins = slave.stamp > 0 && self.is_ready_but_for_tables(id, own, now);
+                !self.group.manual && !self.group.trusts(id) && (begins || slave.is_joining && keeps_up)
+            })
+        };
+        let joining = self.group.members.iter().filter(|(id, _)| is_joining(**id));
+        let joining: Vec<(u64, u64)> = joining.map(|(id, member)| (*id, member.start)).collect();
+        for (key, slave) in &mut self.slaves {
+            slave.is_joining = joining.contains(key);
+        }
+    }
+
+    /// Whether the master itself has stood still since the last tick. Its fsyncs then only seem to be slow.
+    fn was_paused(&self, now: Millis) -> bool {
+        now.since(self.ticked_at) >= self.own_lag_ms_max()
+    }
+
+    /// Under SYNC_FLUSH: the position up to which enough trusted slaves have fsynced the log to go on without the
+    /// master. Otherwise 0.
+    fn synced_without_master(&self) -> u64 {
+        let syncs = |id: &u64| self.group.members.get(id).is_some_and(|member| member.sync_flush);
+        if !syncs(&self.own) {
+            return 0;
+        }
+        let slaves = self.group.trusted().filter(|id| *id != self.own && syncs(id)).filter_map(|id| self.slave(id));
+        let mut acked: Vec<u64> = slaves.filter(|it| it.connection.is_some()).filter_map(|it| it.acked).collect();
+        acked.sort_unstable_by(|one, other| other.cmp(one));
+        acked.get(self.group.min_in_sync.saturating_sub(1)).copied().unwrap_or(0)
+    }
+
+    /// The master gets less time than a slave, because a switch-over takes longer than a shrink of the set.
+    fn own_lag_ms_max(&self) -> u64 {
+        self.lag_ms_max * 3 / 4
+    }
+
+    /// Whether sends wait too long for the master's own fsyncs, while its slaves are faster and could do without it.
+    pub(crate) fn is_own_disk_slow(&self, now: Millis) -> bool {
+        self.own_lag.delay_ms(now) >= self.own_lag_ms_max()
+            && !self.was_paused(now)
+            && !self.canaries.has(Canary::SlowMasterStays)
     }
 
     /// Returns for how long the master has been unable to confirm writes, in ms.
@@ -256,7 +326,17 @@ impl InSyncSet {
 
     fn lags(&self, slave: &Slave, now: Millis) -> bool {
         let tables_lag = if self.canaries.has(Canary::TableLagIgnored) { 0 } else { slave.tables_lag.age(now) };
-        slave.log_lag.age(now).max(tables_lag) >= self.lag_ms_max
+        slave.log_lag.delay_ms(now).max(tables_lag) >= self.lag_ms_max
+    }
+
+    /// Whether a slave has been slow lately, and the set has enough working members without it.
+    fn stays_out(&self, slave: &Slave, own: MasterLog, now: Millis) -> bool {
+        let works = |id: &u64| {
+            *id == self.own || self.slave(*id).is_some_and(|it| it.connection.is_some() && !self.lags(it, now))
+        };
+        slave.log_lag.is_lasting(SLOW_STAYS_OUT_FACTOR * self.lag_ms_max, now)
+            && self.group.trusted().filter(works).count() >= own.min_in_sync
+            && !self.canaries.has(Canary::SlowSlaveRejoins)
     }
 
     fn must_leave(&self, id: u64, own: MasterLog, now: Millis) -> bool {
@@ -268,6 +348,11 @@ impl InSyncSet {
     }
 
     fn may_join(&self, id: u64, own: MasterLog, now: Millis) -> bool {
+        self.is_ready_but_for_tables(id, own, now)
+            && self.slave(id).is_some_and(|it| it.stamp >= self.highest_confirmed.1)
+    }
+
+    fn is_ready_but_for_tables(&self, id: u64, own: MasterLog, now: Millis) -> bool {
         crate::sometimes!(
             self.group.members.get(&id).is_some_and(|it| it.learner)
                 && self.slave(id).is_some_and(|it| it.acked >= Some(own.confirmed)),
@@ -283,8 +368,8 @@ impl InSyncSet {
         slave.connection.is_some()
             && slave.acked.is_some_and(|acked| acked >= needed)
             && slave.lost_before <= own.min
-            && slave.stamp >= self.highest_confirmed.1
             && !self.lags(slave, now)
+            && !self.stays_out(slave, own, now)
     }
 
     /// Returns the change of the in-sync set to request from the controllers. The same change is returned until a newer

@@ -15,6 +15,25 @@ pub enum SlaveId {
     Machine(IpAddr),
 }
 
+/// How many brokers must have a record for it to be replicated, including the master.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Needed {
+    /// This many.
+    Now(usize),
+    /// Only the master until a slave has caught up, and this many from then on.
+    WithSlave(usize),
+}
+
+impl Needed {
+    /// The number that applies at present.
+    pub fn count(self) -> usize {
+        match self {
+            Needed::Now(count) => count,
+            Needed::WithSlave(_) => 1,
+        }
+    }
+}
+
 /// A snapshot of one slave's replication state, for status output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlaveView {
@@ -37,6 +56,8 @@ struct Slave {
     connection: u64,
     address: String,
     acked: Option<u64>,
+    /// The end of the master's log at the slave's first report.
+    first_end: u64,
     /// When the slave connected or last reported its offset.
     last_report: Millis,
     /// When the slave last had the master's whole log.
@@ -47,9 +68,7 @@ struct Slave {
 
 /// What each slave of a master has stored, and from that, how much of the log counts as replicated.
 pub struct Replicas {
-    /// The number of brokers, including the master, that must have a record for it to be replicated. With 1 or less, no
-    /// send waits for a slave.
-    needed: usize,
+    needed: Needed,
     /// A slave that lacks more bytes than this is not in sync (`haMaxGapNotInSync`).
     gap_max: u64,
     slaves: BTreeMap<SlaveId, Slave>,
@@ -59,18 +78,34 @@ pub struct Replicas {
 impl Replicas {
     /// Creates a tracker without any slaves. `needed` is the quorum including the master, and `gap_max` the largest lag
     /// in bytes of an in-sync slave.
-    pub fn new(needed: usize, gap_max: u64, canaries: Canaries) -> Replicas {
+    pub fn new(needed: Needed, gap_max: u64, canaries: Canaries) -> Replicas {
         Replicas { needed, gap_max, slaves: BTreeMap::new(), canaries }
     }
 
     /// Returns the number of brokers, including the master, that must have a record for it to be replicated.
-    pub fn needed(&self) -> usize {
+    pub fn needed(&self) -> Needed {
         self.needed
     }
 
     /// Sets the number of brokers, including the master, that must have a record for it to be replicated.
-    pub fn set_needed(&mut self, needed: usize) {
+    /// `end` is the end of the master's log.
+    pub fn set_needed(&mut self, needed: Needed, end: u64) {
         self.needed = needed;
+        self.begin_waiting_if_due(end);
+    }
+
+    /// Ends [`Needed::WithSlave`] once a slave is in sync and has copied the log that it found. Sends then do not wait
+    /// for a new slave's first copy.
+    fn begin_waiting_if_due(&mut self, end: u64) {
+        let Needed::WithSlave(count) = self.needed else { return };
+        let has_caught_up = |(id, slave): (&SlaveId, &Slave)| {
+            // Any peer that sends eight zero bytes passes for an empty DefaultHA slave, so that kind has to hold a byte.
+            let least = slave.first_end.max(u64::from(matches!(id, SlaveId::Machine(_))));
+            self.is_in_sync(slave, end) && slave.acked >= Some(least)
+        };
+        if self.slaves.iter().any(has_caught_up) {
+            self.needed = Needed::Now(count);
+        }
     }
 
     /// Sets the largest lag, in bytes, at which a slave is still in sync.
@@ -81,7 +116,7 @@ impl Replicas {
     /// Records a slave's new connection. `counts` is false for a learner, whose acknowledgements do not count towards
     /// the quorum.
     pub fn on_connected(&mut self, id: SlaveId, connection: u64, address: String, counts: bool, now: Millis) {
-        let slave = Slave { connection, address, acked: None, last_report: now, caught_up: now, counts };
+        let slave = Slave { connection, address, acked: None, first_end: 0, last_report: now, caught_up: now, counts };
         self.slaves.insert(id, slave);
     }
 
@@ -90,12 +125,16 @@ impl Replicas {
         // Never believe an acknowledgement beyond the end of the master's log.
         let acked = acked.min(end);
         if let Some(slave) = self.slaves.get_mut(&id).filter(|slave| slave.connection == connection) {
+            if slave.acked.is_none() {
+                slave.first_end = end;
+            }
             slave.acked = slave.acked.max(Some(acked));
             slave.last_report = now;
             if acked == end {
                 slave.caught_up = now;
             }
         }
+        self.begin_waiting_if_due(end);
     }
 
     /// Whether the slave is connected.
@@ -121,16 +160,17 @@ impl Replicas {
     /// Returns the offset up to which a quorum of brokers has the log, or `None` if too few slaves have reported. `end`
     /// is the end of the master's log.
     pub fn replicated(&self, end: u64) -> Option<u64> {
-        if self.needed <= 1 {
+        let needed = self.needed.count();
+        if needed <= 1 {
             return Some(end);
         }
         let mut acked: Vec<u64> =
             self.slaves.values().filter(|slave| slave.counts).filter_map(|slave| slave.acked).collect();
         acked.sort_unstable_by(|one, other| other.cmp(one));
-        let replicated = end.min(*acked.get(self.needed - 2)?);
+        let replicated = end.min(*acked.get(needed - 2)?);
         let has_it = |slave: &&Slave| slave.counts && slave.acked >= Some(replicated);
         debug_invariant!(
-            1 + self.slaves.values().filter(has_it).count() >= self.needed,
+            1 + self.slaves.values().filter(has_it).count() >= needed,
             "INV-HA-2: too few distinct slaves have what counts as replicated"
         );
         Some(replicated)
@@ -143,12 +183,12 @@ impl Replicas {
 
     /// Whether enough brokers are in sync for a send to be replicated.
     pub fn is_enough(&self, end: u64) -> bool {
-        self.in_sync(end) >= self.needed
+        self.in_sync(end) >= self.needed.count()
     }
 
     /// Whether enough slaves for a quorum have reported within the last `within_ms` milliseconds.
     pub fn hears_enough(&self, within_ms: u64, now: Millis) -> bool {
-        1 + self.responsive_slaves(within_ms, now) >= self.needed
+        1 + self.responsive_slaves(within_ms, now) >= self.needed.count()
     }
 
     /// Returns the number of slaves, without learners, that have reported within the last `within_ms` milliseconds.
@@ -188,7 +228,7 @@ mod tests {
     const TWO: SlaveId = SlaveId::Broker(2);
 
     fn replicas(needed: usize) -> Replicas {
-        let mut replicas = Replicas::new(needed, 1000, Canaries::default());
+        let mut replicas = Replicas::new(Needed::Now(needed), 1000, Canaries::default());
         replicas.on_connected(ONE, 1, "one".into(), true, Millis(0));
         replicas.on_connected(TWO, 2, "two".into(), true, Millis(0));
         replicas
@@ -202,11 +242,11 @@ mod tests {
         assert_eq!(two.replicated(500), Some(300));
         two.on_acked(TWO, 2, 400, 500, Millis(1));
         assert_eq!(two.replicated(500), Some(400));
-        two.set_needed(3);
+        two.set_needed(Needed::Now(3), 500);
         assert_eq!(two.replicated(500), Some(300));
         two.on_closed(ONE, 1);
         assert_eq!(two.replicated(500), None);
-        two.set_needed(1);
+        two.set_needed(Needed::Now(1), 500);
         assert_eq!(two.replicated(500), Some(500));
     }
 
@@ -256,8 +296,28 @@ mod tests {
     }
 
     #[test]
+    fn sends_wait_from_when_a_slave_has_caught_up() {
+        let apache = SlaveId::Machine([10, 0, 0, 1].into());
+        for (what, id, counts, reports, expected) in [
+            ("an empty log", ONE, true, &[(0, 0)][..], 3),
+            ("a first copy under way", ONE, true, &[(0, 500), (499, 600)], 1),
+            ("a first copy under load", ONE, true, &[(0, 500), (500, 600)], 3),
+            ("a slave that falls behind", ONE, true, &[(0, 500), (500, 1_501)], 1),
+            ("a learner", ONE, false, &[(500, 500)], 1),
+            ("eight zero bytes", apache, true, &[(0, 0)], 1),
+            ("Apache's slave", apache, true, &[(0, 0), (100, 100)], 3),
+        ] {
+            let mut replicas = Replicas::new(Needed::WithSlave(3), 1000, Canaries::default());
+            replicas.on_connected(id, 1, "slave".into(), counts, Millis(0));
+            reports.iter().for_each(|(acked, end)| replicas.on_acked(id, 1, *acked, *end, Millis(0)));
+            replicas.on_closed(id, 1);
+            assert_eq!(replicas.needed().count(), expected, "{what}");
+        }
+    }
+
+    #[test]
     fn a_learner_is_no_copy() {
-        let mut two = Replicas::new(2, 1000, Canaries::default());
+        let mut two = Replicas::new(Needed::Now(2), 1000, Canaries::default());
         two.on_connected(ONE, 1, "one".into(), false, Millis(0));
         two.on_acked(ONE, 1, 500, 500, Millis(0));
         assert_eq!(two.replicated(500), None);
@@ -266,7 +326,7 @@ mod tests {
 
     #[test]
     fn a_slave_that_is_silent_is_not_heard() {
-        let mut replicas = Replicas::new(2, 1000, Canaries::default());
+        let mut replicas = Replicas::new(Needed::Now(2), 1000, Canaries::default());
         assert!(!replicas.hears_enough(10, Millis(0)), "nobody is there");
         replicas.on_connected(ONE, 1, "one".into(), true, Millis(0));
         assert!(!replicas.hears_enough(10, Millis(0)), "it has said nothing");

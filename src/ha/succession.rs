@@ -103,8 +103,9 @@ impl Succession {
     pub(crate) fn hands_over(&mut self, others: &Others<'_>, now: Millis) -> bool {
         let unfit_ms = self.unfit_since.map_or(0, |since| now.since(since));
         let pause_ms = (unfit_ms / 4).clamp(RETRY_MS.0, RETRY_MS.1);
-        let is_due =
-            unfit_ms >= UNFIT_BEFORE_HAND_OVER_MS && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
+        // A slow disk is measured against the slaves' disks, and has already held up sends for long enough.
+        let has_lasted = unfit_ms >= UNFIT_BEFORE_HAND_OVER_MS || self.fitness == Fitness::SlowDisk;
+        let is_due = has_lasted && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
         let has_successor = others.slaves().any(|(id, it)| others.group.trusts(id) && it.relieves(self.fitness));
         let hands_over = is_due && has_successor && !self.must_stay(others);
         crate::sometimes!(is_due && has_successor && !hands_over, "a full master stayed because the set needed it");

@@ -20,7 +20,8 @@ use crate::admin::messages::send::{SendMessages, SentMessage};
 use crate::admin::messages::{self, read, send, trace};
 use crate::admin::users::{self, CreateUser, Secret};
 use crate::admin::{
-    changes, dead_letters, groups, last_hour, moving, rights, topics, transactions, usage, Cluster, Failure, Partial,
+    changes, dead_letters, groups, last_hour, moving, rights, topics, transactions, usage, Cluster, Failure, NoArgs,
+    Partial,
 };
 
 /// The default for the maximum number of messages that a read of a topic returns.
@@ -56,7 +57,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     }),
     Operation::new("GET /changes", "cluster changes", "List who has changed what", changes::list),
     Operation::new("GET /usage", "user top", "Show each user's rates, connections, topics and time spent waiting", usage::top),
-    Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
+    Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: NoArgs| controllers::list(cluster)),
     Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),
     Operation::new("GET /standbys", "standby list", "Show how far each standby is behind", standbys::list),
     Operation::planned("DELETE /standbys/{standby}", "standby forget", "Stop expecting a standby", standbys::forget),
@@ -114,14 +115,6 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("POST /users/{name}/revoke", "acl revoke", "Take actions out of a user's entries", rights::revoke),
 ]);
 
-/// Keeps the `dryRun` parameter, which earlier releases accept, on a route that changes nothing.
-#[derive(Args)]
-struct IdleDryRun {
-    /// Has no effect
-    #[arg(long)]
-    dry_run: bool,
-}
-
 #[derive(Args)]
 struct ApplyText {
     /// The file, as YAML or JSON
@@ -175,7 +168,7 @@ async fn send_messages(
     if bodies.is_empty() {
         return Err(Failure::usage("the parameter `body` is missing").into());
     }
-    // Only the message that is being sent has a copy of the properties.
+    // Only the messages that are being sent have a copy of the properties.
     let contents = bodies.into_iter().map(|body| Content { properties: properties.clone(), ..Content::of_body(body) });
     let mut results = JsonArray::new();
     // All messages are sent, even if their results exceed the size limit.

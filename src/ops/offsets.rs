@@ -34,9 +34,36 @@ pub(super) fn drops_failures(node: &Node, keeps: Keeps) -> bool {
     keeps == Keeps::Never && !node.env.canary(Canary::DroppedFailuresPassed)
 }
 
-/// Commits a consumer offset, and returns whether it was applied. The offset is written to disk with the next periodic
-/// save.
-pub(crate) fn commit(
+/// Commits a consumer offset, and returns whether it was applied. A one-way commit is written to disk with the next
+/// periodic save. Any other is saved when this returns: at an elected master, by the whole in-sync set (INV-OFF-6).
+///
+/// # Errors
+/// If the commit is refused, or could not be saved. In the second case it stays in effect.
+pub(crate) async fn commit(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    queue: GroupQueue<'_>,
+    offset: i64,
+    committer: Committer,
+) -> Result<Commit, BrokerError> {
+    let GroupQueue { group, topic, queue_id } = queue;
+    let had_ledger = tables.is_master() && tables.has_ledger(group, &QueueKey::new(topic, queue_id));
+    let commit = apply_commit(node, log, tables, queue, offset, committer)?;
+    if committer.is_one_way || commit != Commit::Stored {
+        return Ok(commit);
+    }
+    if had_ledger {
+        // The commit has ended the queue's POP state. If a start found that state, it would replace the offset.
+        tables.ledgers.saved().await?;
+    }
+    let mut effects = Vec::new();
+    tables.offsets().await_save(group, topic, &mut effects);
+    tables.apply(effects).await?;
+    Ok(commit)
+}
+
+fn apply_commit(
     node: &Node,
     log: &Log,
     tables: &Tables,

@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use futures::future::join_all;
+
 use super::messages::record_at;
 use super::send::tags_code;
 use crate::access::shown;
@@ -17,6 +19,10 @@ use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
 use crate::proto::QueueOffset;
 use crate::store::{AppendBatch, ConsumeQueue, Presence, Wait};
+
+/// The most refused send-backs that are made up for at once, and the size of their records at which no more are read.
+const TAKEN_BACK_MAX: usize = 64;
+const TAKEN_BACK_BYTES: usize = 4 << 20;
 
 /// Stores a copy of the message for a later retry, or as a dead letter. Everything about the message is taken from its record:
 /// C++ clients send neither its topic nor its id.
@@ -96,7 +102,8 @@ pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<T
     });
 }
 
-/// Stops at the first message that cannot be stored. One that is deleted or corrupt stays a miss.
+/// Stores the retries in rounds, each of which shares an fsync. Stops after the first round in which a message cannot be
+/// stored. One that is deleted or corrupt stays a miss.
 async fn take_back(
     node: &Node,
     log: &Log,
@@ -105,32 +112,56 @@ async fn take_back(
     group: &str,
     refused: Vec<(QueueKey, Range<i64>)>,
 ) -> Result<(), BrokerError> {
+    let mut round = Vec::new();
+    let mut bytes = 0;
     for (key, offsets) in refused {
         let Some(queue) = log.queue(&key.topic, key.queue_id) else { continue };
         for offset in offsets.start.max(log.store.oldest(&queue).0 as i64)..offsets.end {
-            let Some(bytes) = read(log, lane, &queue, offset).await? else { continue };
-            let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { continue };
-            let request = SendBackRequest {
-                offset: record.physical_offset().0 as i64,
-                group,
-                delay_level: 0,
-                max_reconsume_times: None,
-                client_version: 0,
+            let record = match read(log, lane, &queue, offset).await {
+                Ok(Some(record)) => record,
+                Ok(None) => continue,
+                Err(error) => return take_back_round(node, log, tables, group, round).await.and(Err(error)),
             };
-            // Meanwhile the miss may have been dismissed or redelivered, or its group or topic deleted.
-            let is_it = |(other, range): &(QueueKey, Range<i64>)| *other == key && range.contains(&offset);
-            if !tables.offsets().refused_send_backs(group).iter().any(is_it) {
-                break;
+            bytes += record.len();
+            round.push((key.clone(), offset, record));
+            if round.len() == TAKEN_BACK_MAX || bytes >= TAKEN_BACK_BYTES {
+                take_back_round(node, log, tables, group, std::mem::take(&mut round)).await?;
+                bytes = 0;
             }
-            store_copy(node, log, tables, &request, Ok(bytes), false).await?;
-            crate::sometimes!("the broker made up for a refused send-back");
-            let mut effects = Vec::new();
-            let miss = Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall());
-            tables.offsets().end_miss(group, &key, &miss, &mut effects);
-            tables.submit(effects);
         }
     }
-    Ok(())
+    take_back_round(node, log, tables, group, round).await
+}
+
+/// Stores the retries of these records concurrently, and ends the miss of each that is stored.
+async fn take_back_round(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    group: &str,
+    mut round: Vec<(QueueKey, i64, Vec<u8>)>,
+) -> Result<(), BrokerError> {
+    // Meanwhile a miss may have been dismissed or redelivered, or its group or topic deleted.
+    let refused = tables.offsets().refused_send_backs(group);
+    round.retain(|(key, offset, _)| refused.iter().any(|(other, range)| other == key && range.contains(offset)));
+    let stored = round.into_iter().map(|(key, offset, bytes)| async move {
+        let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::VerifyRecord) else { return Ok(()) };
+        let request = SendBackRequest {
+            offset: record.physical_offset().0 as i64,
+            group,
+            delay_level: 0,
+            max_reconsume_times: None,
+            client_version: 0,
+        };
+        store_copy(node, log, tables, &request, Ok(bytes), false).await?;
+        crate::sometimes!("the broker made up for a refused send-back");
+        let mut effects = Vec::new();
+        let miss = Miss::new(offset..offset + 1, MissCause::RefusedSendBack, node.wall());
+        tables.offsets().end_miss(group, &key, &miss, &mut effects);
+        tables.submit(effects);
+        Ok::<(), BrokerError>(())
+    });
+    join_all(stored).await.into_iter().collect()
 }
 
 /// The record at an offset of a queue; `None` if it is deleted, corrupt or not confirmed.
@@ -217,7 +248,7 @@ fn copy(
 
     let bytes = record?;
     // Verify the CRC, so that a corrupt body is not copied under a new, valid checksum.
-    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else {
+    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::VerifyRecord) else {
         return Err(BrokerError::NoRecord { offset: request.offset });
     };
     let message_id = ids::offset_message_id(record.store_host(), record.physical_offset());
@@ -240,7 +271,7 @@ fn copy(
     if node.env.canary(Canary::RetryForEver) {
         copy.reconsume_times = record.reconsume_times();
     }
-    let mut batch = AppendBatch::default();
+    let mut batch = AppendBatch { needs_sync: true, ..AppendBatch::default() };
     encode_record(&mut batch.bytes, &copy).map_err(|_| rules.illegal())?;
     batch.push(0, queue, tags_code(plan.entry_code));
     let topic = record.topic();

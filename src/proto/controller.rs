@@ -236,6 +236,8 @@ pub enum Fitness {
     Tight,
     /// The member's clock differs from those of most controllers. Releases before 0.4.0 take this for `Refusing`.
     WrongClock,
+    /// As the master, the member has held up sends with its fsyncs. Release 0.7.0 takes this for `Refusing`.
+    SlowDisk,
     /// The member's disk is above the limit of forced cleaning: as the master, it deletes messages before they expire.
     Full,
     /// The member's certificate is not valid now, so no peer that verifies it can connect. Releases before 0.7.0 take
@@ -257,7 +259,7 @@ impl Fitness {
             Fitness::Fit | Fitness::Tight => false,
             Fitness::WrongClock => self < Fitness::WrongClock,
             Fitness::Full => self == Fitness::Fit,
-            Fitness::InvalidCertificate | Fitness::Refusing => self < master,
+            Fitness::SlowDisk | Fitness::InvalidCertificate | Fitness::Refusing => self < master,
         }
     }
 }
@@ -269,6 +271,7 @@ impl std::fmt::Display for Fitness {
             Fitness::Fit => "has room",
             Fitness::Tight => "is low on disk space",
             Fitness::WrongClock => "has a wrong clock",
+            Fitness::SlowDisk => "has a disk that is too slow",
             Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
             Fitness::InvalidCertificate => "has a certificate that is not valid now",
             Fitness::Refusing => "has a full disk or cannot write",

@@ -29,6 +29,7 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
         }
         response::SYSTEM_ERROR if begins("AskOthers") => Reason::UnsafePromotion,
         response::SYSTEM_ERROR if begins("the in-sync set has not confirmed the change") => Reason::NotConfirmed,
+        response::SYSTEM_ERROR if begins("store failed") && has("may or may not") => Reason::OutcomeUnknown,
         response::SYSTEM_BUSY if has("from the bucket") => Reason::BucketBusy,
         response::INVALID_PARAMETER if begins("wrong kind of group") => Reason::WrongGroupKind,
         response::INVALID_PARAMETER if begins("wrong parent topic") => Reason::WrongLiteParent,

@@ -84,7 +84,7 @@ impl BrokerHandle {
         grpc: Option<Box<dyn Listener>>,
         standby: Option<(Arc<StandbyCopy>, Group)>,
     ) -> Result<Self> {
-        let env = &env.with_own_failures().with_checked_clock();
+        let env = &env.with_own_failures().with_own_slow_syncs().with_checked_clock();
         let (InEffect { mut settings, warnings }, group_settings) = at_start(env, &given)?;
         for warning in warnings {
             tracing::warn!("{warning}");

@@ -27,7 +27,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// use metaq::client::{Client, Message};
 ///
 /// let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// let settings = "flushDiskType=SYNC_FLUSH\ndiskSpaceEnoughBytes=1";
+/// let settings = "enablePropertyFilter=true\ndiskSpaceEnoughBytes=1";
 /// let cluster = metaq::Embedded::start(&env, data.path(), settings).await?;
 /// let client = Client::new(&env, cluster.nameserver())?;
 /// let sent = client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;

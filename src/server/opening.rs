@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use crate::actors::broker::log_repair::repair_at_start;
 use crate::actors::broker::members;
 use crate::actors::state::options::{is_slave, store_options};
-use crate::actors::state::{sent_lately, KnownGroup, Saved};
+use crate::actors::state::{sent_lately, KnownGroup, Saved, SharedOffsets};
 use crate::broker::groups::GroupTable;
 use crate::broker::lite::is_lite_parent;
 use crate::broker::locks::QueueLocks;
@@ -163,7 +163,7 @@ impl ConfigFiles {
         if env.canary(Canary::YoungStartNotSaved) {
             groups.1.history_table.clear();
         }
-        let offsets = Saved::open(env, root)?;
+        let offsets = Saved::open_journaled::<SharedOffsets>(env, root)?;
         let delays = Saved::open(env, root)?;
         let (locks_file, locks) = Saved::open(env, root)?;
         let is_new = groups.1.subscription_group_table.is_empty();

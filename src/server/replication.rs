@@ -12,8 +12,9 @@ use super::identity::ha_port;
 use crate::actors::ha::{HaMasterHandle, HaState, Leader, LogSignal, Quorum, ReplicaArguments, ReplicaHandle};
 use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::{ha_options, is_slave, quorum_limits};
-use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
+use crate::ha::group::ReplicaGroup;
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::EpochFile;
 use crate::store::{LogWriter, Store};
@@ -48,11 +49,13 @@ impl OpenedReplication {
         config: &BrokerConfig,
         store: &Arc<Store>,
         writer: &mut LogWriter,
+        group: &ReplicaGroup,
     ) -> Result<OpenedReplication> {
         let root = Path::new(&config.store_path_root_dir);
         let file = EpochFile::open(&env.disk, root).with_context(|| "cannot read the epochs")?;
         let slave = is_slave(config);
-        if slave || config.replicas_needed() > 1 {
+        let needed = group.needed_with(config);
+        if slave || needed.count() > 1 {
             // A store without epochs was never replicated: its records count as confirmed, and only new ones wait for
             // slaves.
             match file.epochs().last() {
@@ -61,7 +64,7 @@ impl OpenedReplication {
             }
         }
         writer.set_following(slave);
-        let quorum = Quorum::new(env, Arc::clone(store), config.replicas_needed(), quorum_limits(config));
+        let quorum = Quorum::new(env, Arc::clone(store), needed, quorum_limits(config));
         let signal = LogSignal::default();
         let ha = HaState::new(env, Arc::clone(store), file, quorum.clone(), signal.clone(), slave);
         Ok(OpenedReplication { quorum, signal, ha })
@@ -137,7 +140,7 @@ async fn listen<M: ractor::Message>(
             let master = HaMasterHandle::start(ha.clone(), listener, ha_options(config), root).await?;
             Ok(Some(master))
         }
-        Err(error) if config.ha_listen_port == 0 && config.broker_role != BrokerRole::SyncMaster => {
+        Err(error) if config.ha_listen_port == 0 && (is_slave(config) || !ha.quorum().waits()) => {
             tracing::warn!("cannot listen on {address}: {error}; no slave can copy this broker");
             Ok(None)
         }

@@ -149,7 +149,7 @@ impl Run {
 
         let supervision = BrokerArguments { owner: Arc::default() };
         let root = spawn_actor(Broker, supervision.clone(), None).await?;
-        let replication = OpenedReplication::open(env, config, &store, &mut writer)?;
+        let replication = OpenedReplication::open(env, config, &store, &mut writer, &files.replica_group.get())?;
         replication.ha.set_authentication(Arc::clone(&setup.authentication));
         if is_member {
             let standby = setup.failover.as_ref().and_then(|failover| failover.standby.clone());
@@ -193,6 +193,10 @@ impl Run {
             locks: files.locks.1,
             modes: files.modes.1,
         };
+        if files.offsets.0.has_journal() {
+            // The next save merges the journal into the file, where RocketMQ can read it too.
+            loaded.offsets.mark_dirty();
+        }
         // Drop modes of missing topics or groups, left by a crash during a deletion or by Apache's broker.
         let exist = |topic: &str, group: &str| loaded.topics.get(topic).is_some() && loaded.groups.get(group).is_some();
         loaded.modes.retain(exist, &mut effects);
@@ -235,6 +239,10 @@ impl Run {
         if backend.node.role.takes_writes() {
             let Backend { node, log, tables, replication, role, .. } = &*backend;
             startup::check_master(node, log, tables, replication, role).await?;
+            // After a start as an ASYNC_MASTER, a later `MASTER` no longer waits for the slaves of the past.
+            if replication.group.get().nodes_needed > 1 {
+                replication.save_needed().await;
+            }
             if tables.take_over_groups(&log.store, may_reuse, false) {
                 // A broker starts on a full disk too, and the periodic save tries again.
                 let _ = tables.apply(vec![Effect::PersistOffsets]).await;

@@ -61,7 +61,7 @@ impl Runs {
         if node.member().is_some() {
             // This role counts only if the replica group has left automatic failover. Otherwise the next run is a
             // member again, and ignores it.
-            settings.config.broker_role = BrokerRole::AsyncMaster;
+            settings.config.broker_role = BrokerRole::Master;
             settings.config.broker_id = 0;
         }
         let (next, file) = Run::start(&self.setup, settings, run.replication.ha.left_behind()).await?;

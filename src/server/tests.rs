@@ -154,7 +154,7 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
 
     let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
     let sender = Committer { connection: CONNECTION, is_one_way: false, keeps: Keeps::Always };
-    offsets::commit(node, log, tables, queue, pulled.answer.next, sender).unwrap();
+    offsets::commit(node, log, tables, queue, pulled.answer.next, sender).await.unwrap();
     assert_eq!(tables.offsets().committed_offset("billing", "Orders", 0), Some(1));
     broker.stop(Duration::from_secs(30)).await.unwrap();
 }

@@ -7,6 +7,7 @@ use super::deduplication::{Repeated, UniqueSend};
 use super::error::StoreError;
 use super::index::KeyHashes;
 use crate::env::Millis;
+use crate::proto::message::seal;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// Encoded records back to back, with the metadata that the log writer needs for each. Reusable: `clear` keeps the
@@ -20,6 +21,9 @@ pub struct AppendBatch {
     /// Whether the batch lets retention delete old segments, for example by copying timed messages that are not due yet
     /// out of them. Such a batch is accepted even when a full disk blocks sends.
     pub makes_room: bool,
+    /// Whether the batch waits for an fsync under ASYNC_FLUSH too. A retry or a dead letter does, because a consumer
+    /// offset then passes its original, and a power cut may spare that offset (INV-ACC-5).
+    pub needs_sync: bool,
 }
 
 /// One record of an [`AppendBatch`].
@@ -43,7 +47,8 @@ pub struct AppendItem {
 }
 
 /// Adjacent items with the same id are stored together: all or none, in one segment, with consecutive queue offsets.
-/// The messages of a client batch share an id, and each single message has a different one.
+/// The messages of a client batch share an id, and each single message has a different one. A crash can leave the
+/// first records of a group, unless they are [linked](AppendBatch::link).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupId(pub u32);
 
@@ -91,7 +96,7 @@ impl AppendBatch {
     }
 
     /// Adds an item for the record from `start` to the end of `bytes` to `group`, an id from
-    /// [`AppendBatch::next_group`]. Only the newest group can grow.
+    /// [`AppendBatch::next_group`]. Only the newest group can grow. The record grows by its blank [`seal`].
     pub fn push_to_group(
         &mut self,
         start: usize,
@@ -99,10 +104,19 @@ impl AppendBatch {
         tags_code: TagsCode,
         group: GroupId,
     ) -> &mut AppendItem {
+        seal::reserve(&mut self.bytes, start);
         let len = self.bytes.len().saturating_sub(start);
         let at = self.items.len();
         self.items.push(AppendItem { start, len, queue, tags_code, group, unique: None, keys: None });
         &mut self.items[at]
+    }
+
+    /// Links the records of `group`, the newest one, so that they also survive a power cut or a failover all or not at
+    /// all: recovery truncates a part of them, and a slave appends them together.
+    pub fn link(&mut self, group: GroupId) {
+        for item in self.items.iter().rev().take_while(|item| item.group == group).skip(1) {
+            seal::link_to_next(&mut self.bytes[item.start..item.start + item.len]);
+        }
     }
 
     /// An id for the messages of a client batch that are added next.
@@ -115,5 +129,6 @@ impl AppendBatch {
         self.bytes.clear();
         self.items.clear();
         self.makes_room = false;
+        self.needs_sync = false;
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -129,6 +129,13 @@ impl Segments {
         let size = first.end() - first.base();
         let index = at.checked_sub(first.base())? / size;
         self.list.get(usize::try_from(index).ok()?)
+    }
+
+    /// The segments that hold a part of this range of the log.
+    pub(crate) fn overlapping(&self, range: Range<u64>) -> impl Iterator<Item = &Arc<Segment>> {
+        let first = self.list.partition_point(|segment| segment.end() <= range.start);
+        let end = self.list.partition_point(|segment| segment.base() < range.end);
+        self.list.range(first..end.max(first))
     }
 
     /// Adds a segment that begins where the last one ends.

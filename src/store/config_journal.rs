@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Each block identifies the version of `<f>` that it applies to, by length and checksum. Blocks for any other version
-//! are ignored. So neither a power cut nor a rewrite of `<f>` by RocketMQ can apply stale changes.
+//! are ignored, and removed at the next start. So neither a power cut nor a rewrite of `<f>` by RocketMQ can apply
+//! stale changes.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,6 +14,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::rewrite::rewrite;
 use super::snapshot::{self, Kind};
 use crate::env::{invariant, Canaries, Canary, Disk, File, OpenMode};
 
@@ -77,6 +79,10 @@ impl ConfigJournal {
             journal.end += len as u64;
         }
         journal.follows = (journal.end > 0).then_some(content);
+        if journal.is_empty() && !bytes.is_empty() {
+            // The config file may get the content again that these blocks apply to.
+            journal.forget();
+        }
         Ok((journal, changes))
     }
 
@@ -107,9 +113,24 @@ impl ConfigJournal {
         Ok(())
     }
 
-    /// Removes the journal, after the config file was rewritten with its changes. If the removal fails, the stale
-    /// blocks are ignored anyway.
-    pub fn forget(&mut self) {
+    /// Ends the journal, after the config file was rewritten as the version `content`.
+    ///
+    /// # Errors
+    /// If the journal applies to that same version, and cannot be emptied. A start would then replay stale changes.
+    pub async fn end(&mut self, content: ContentId) -> io::Result<()> {
+        if self.follows == Some(content) {
+            let file = self.disk.open(&self.path, OpenMode::CreateOrOpen)?;
+            file.set_len(0)?;
+            file.sync().await?;
+        }
+        if self.follows.is_some() {
+            self.forget();
+        }
+        Ok(())
+    }
+
+    /// Removes the journal, whose blocks are for another version. If the removal fails, they are ignored anyway.
+    fn forget(&mut self) {
         self.file = None;
         self.end = 0;
         self.follows = None;
@@ -127,6 +148,8 @@ impl ConfigJournal {
         let file = self.disk.open(&self.path, OpenMode::CreateOrOpen)?;
         // Otherwise stale bytes would remain after a shorter new block.
         file.set_len(self.end)?;
+        // The last process's fsync of these blocks may have failed, and new ones would be lost with them.
+        rewrite(&*file, 0..self.end, &self.canaries)?;
         if !self.canaries.has(Canary::JournalNameNotSynced) {
             self.disk.sync_dir(self.path.parent().unwrap_or(Path::new(""))).await?;
         }

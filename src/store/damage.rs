@@ -5,8 +5,8 @@
 //! ([`Store::on_damage`]), readers wait until the record is restored from another broker's log, and skip it only if no
 //! broker has it.
 //!
-//! The checksum covers only the body. Size, position, topic, queue id and queue offset are compared with the consume
-//! queue. Corruption of other fields (flags, times, hosts, properties) cannot be detected.
+//! A record's [seal](crate::proto::message::seal) covers all of its bytes. Without one, only the body has a checksum.
+//! Size, position, topic, queue id and queue offset are also compared with the consume queue.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -85,7 +85,7 @@ impl Store {
         let segments = self.log.segments();
         let Some(segment) = segments.find(at.0).cloned() else { return Ok(false) };
         let end = at.0 + bytes.len() as u64;
-        let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Verify) else { return Ok(false) };
+        let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::VerifyRecord) else { return Ok(false) };
         let is_record = record.physical_offset() == at && record.bytes().len() == bytes.len();
         if !is_record || end > segment.end().min(self.log.end()) {
             return Ok(false);
@@ -211,7 +211,7 @@ impl Store {
 
 /// Whether `bytes` are exactly one record with a valid checksum, which belongs to `queue` at queue offset `number`.
 pub(crate) fn is_whole(bytes: &[u8], queue: &ConsumeQueue, number: u64) -> bool {
-    match parse(bytes, BodyCrc::Verify) {
+    match parse(bytes, BodyCrc::VerifyRecord) {
         Ok(Parsed::Record(record)) => {
             record.bytes().len() == bytes.len()
                 && record.queue_offset().0 == number

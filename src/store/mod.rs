@@ -48,6 +48,7 @@ mod read;
 mod records;
 pub mod recovery;
 pub mod retention;
+mod rewrite;
 mod segment;
 pub(crate) mod segment_size;
 mod seldom;
@@ -76,7 +77,7 @@ pub use read::{EntryForFilter, MessageFilter, Portion, ReadLimits, ReadOutcome, 
 pub use recovery::{open, Opened, RecoveryReport, Repair};
 pub(crate) use system_topic::SystemTopic;
 pub use time_search::Boundary;
-pub use writer::{JobDone, LogWriter, Progress, ReplicateError, SyncDone};
+pub use writer::{JobDone, LogWriter, Progress, ReplicateError, Split, SyncDone};
 
 #[cfg(test)]
 mod tests;

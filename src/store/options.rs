@@ -33,7 +33,7 @@ pub struct StoreOptions {
     pub index_entries: u32,
     /// `messageIndexEnable`.
     pub index_enabled: bool,
-    /// `flushDiskType`.
+    /// `flushDiskType`, by default [`FlushMode::Sync`].
     pub flush: FlushMode,
     /// `maxMessageSize`: the largest body; a record may have 64 KiB more.
     pub max_message_size: u32,
@@ -49,7 +49,7 @@ pub struct StoreOptions {
 }
 
 impl StoreOptions {
-    /// RocketMQ's defaults for a store below `root`.
+    /// A broker's defaults for a store below `root`.
     pub fn new(root: impl Into<PathBuf>) -> StoreOptions {
         let root = root.into();
         StoreOptions {
@@ -60,7 +60,7 @@ impl StoreOptions {
             index_slots: 5_000_000,
             index_entries: 20_000_000,
             index_enabled: true,
-            flush: FlushMode::Async,
+            flush: FlushMode::Sync,
             max_message_size: 4 << 20,
             delay_levels: DelayLevels::default(),
             memory_window: 4 << 30,

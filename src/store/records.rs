@@ -121,7 +121,7 @@ fn is_record_of(bytes: &[u8], at: PhysicalOffset) -> bool {
     matches!(magic, Some(MAGIC_V1 | MAGIC_V2)) && written.map(|p| u64::from_be_bytes(*p)) == Some(at.0)
 }
 
-/// Whether a record fails to parse, or has a wrong body checksum.
+/// Whether a record fails to parse, or has a wrong checksum.
 fn is_corrupt(bytes: &[u8]) -> bool {
-    parse(bytes, BodyCrc::Verify).is_err()
+    parse(bytes, BodyCrc::VerifyRecord).is_err()
 }

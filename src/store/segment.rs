@@ -12,10 +12,8 @@ use self::file::SegmentFile;
 use super::cold::Wait;
 use super::error::at_path;
 use super::paths;
-use crate::env::{Canary, Env, File, Mapping, OpenMode};
-
-/// The bytes that [`Segment::rewrite`] copies at once.
-const REWRITE_CHUNK: u64 = 1 << 20;
+use super::rewrite::rewrite;
+use crate::env::{Canaries, Canary, Env, File, Mapping, OpenMode};
 
 /// A segment: `size` bytes of the log from byte `base` on, in a file of that length.
 pub(crate) struct Segment {
@@ -80,6 +78,10 @@ impl Segment {
         self.file.pin()
     }
 
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.file.is_pinned()
+    }
+
     /// Lets the file be closed while it is not in use. Call it once the segment is full and fsynced.
     pub(crate) fn unpin(&self) {
         self.file.unpin();
@@ -129,18 +131,9 @@ impl Segment {
         file.sync().await
     }
 
-    /// Writes the bytes between two log positions back unchanged. That dirties their pages, so the next fsync writes
-    /// them even if an earlier one failed.
-    pub(crate) fn rewrite(&self, from: u64, to: u64) -> io::Result<()> {
-        let mut bytes = Vec::new();
-        let mut at = from;
-        while at < to {
-            bytes.resize((to - at).min(REWRITE_CHUNK) as usize, 0);
-            self.read_file(at, &mut bytes)?;
-            self.file()?.write_at(at - self.base, &bytes)?;
-            at += bytes.len() as u64;
-        }
-        Ok(())
+    /// [`rewrite`]s the bytes between two log positions.
+    pub(crate) fn rewrite(&self, from: u64, to: u64, canaries: &Canaries) -> io::Result<()> {
+        rewrite(&*self.file()?, from - self.base..to.saturating_sub(self.base), canaries)
     }
 
     /// Reads from the file. Fewer bytes than asked for are an error.

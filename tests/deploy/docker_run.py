@@ -51,11 +51,11 @@ class Run:
         self.clients.exchange()
 
     def limit_memory(self) -> None:
-        """A new container takes the volume over. Under SYNC_FLUSH, bodies stay in memory for longest."""
+        """A new container takes the volume over."""
         self.engine.docker("stop", self.node.name)
         self.node.expect_exit_code(0)
         self.node.remove()
-        self.start(f"--memory={MEMORY_MIB}m --memory-swap={MEMORY_MIB}m --env=METAQ_SET_flushDiskType=SYNC_FLUSH")
+        self.start(f"--memory={MEMORY_MIB}m --memory-swap={MEMORY_MIB}m")
         # Docker only warns if the kernel cannot limit memory.
         expect("the limit", self.node.inspect()["HostConfig"]["Memory"], MEMORY_MIB << 20)
         self.clients.exchange()

@@ -1,6 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Runs the same loads against metaq and Apache RocketMQ in turn, and prints the medians and their ratios.
 
+metaq has its defaults, so it responds after the fsync. `node` runs Apache's broker with and without SYNC_FLUSH.
 The set-ups `peers` and `peers3` compare with Kafka, NATS JetStream and Redis Streams instead, with one and with three
 copies. `steady` and `steady3` compare the latencies of all of them at fixed rates.
 The set-up `writer` measures the CPU time of metaq's log writer.
@@ -18,6 +19,7 @@ import statistics
 import sys
 import tempfile
 import time
+from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 
@@ -58,16 +60,32 @@ def cell(ours: list[float], theirs: list[float]) -> str:
     return f"{number(our)} / {number(their)} = {number(our / their)}"
 
 
-def measure(load: Load, ours: Side, theirs: Side, options: argparse.Namespace) -> list[str]:
+def measure(load: Load, sides: list[Side], options: argparse.Namespace) -> list[list[str]]:
+    """The first side is metaq. Returns a row for each of the others."""
     tell(f"{load.name}: warming up")
+    ours, *rivals = sides
     if load.work == "consume":
-        for side in (ours, theirs):
+        for side in sides:
             side.run(PRELOAD, 60)
-    warm_up_jvms(theirs, load.name, partial(theirs.run, load), options.warmup)
+    for rival in rivals:
+        warm_up_jvms(rival, load.name, partial(rival.run, load), options.warmup)
     ours.run(load, min(options.warmup, 1))
-    turns = take_turns([ours, theirs], load, options.rounds, options.seconds)
-    rates, *others = (values(turns, figure) for figure in FIGURES)
-    return [cell(*rates), by_rounds(*rates), *(cell(*sides) for sides in others)]
+    our_turns, *their_turns = take_turns(sides, load, options.rounds, options.seconds)
+    rows = []
+    for turns in their_turns:
+        rates, *others = (values([our_turns, turns], figure) for figure in FIGURES)
+        rows.append([load.name, cell(*rates), by_rounds(*rates), *(cell(*pair) for pair in others)])
+    return rows
+
+
+def report(name: str, ours: Side, rival: Side, rows: Iterable[list[str]]) -> None:
+    print(f"\n`{name}`: metaq / {rival.name}\n")
+    rate, *others = FIGURES.values()
+    print_head(["workload", rate, "by rounds", *others])
+    for row in rows:
+        print_row(row)
+    memory = cell([anonymous_megabytes(ours.servers)], [anonymous_megabytes(rival.servers)])
+    print(f"\nAnonymous memory afterwards, MB: {memory}", flush=True)
 
 
 def compare(name: str, options: argparse.Namespace, plan: Plan) -> None:
@@ -84,14 +102,10 @@ def compare(name: str, options: argparse.Namespace, plan: Plan) -> None:
         if name == writer.NAME:
             writer.measure(ground, options.rounds, options.seconds / 2)
             return
-        ours, theirs = SETUPS[name].start(ground)
-        print(f"\n`{name}`: metaq / Apache {toolchain.APACHE_VERSION}\n")
-        rate, *others = FIGURES.values()
-        print_head(["workload", rate, "by rounds", *others])
-        for load in SETUPS[name].loads:
-            print_row([load.name, *measure(load, ours, theirs, options)])
-        memory = cell([anonymous_megabytes(ours.servers)], [anonymous_megabytes(theirs.servers)])
-        print(f"\nAnonymous memory afterwards, MB: {memory}", flush=True)
+        sides = SETUPS[name].start(ground)
+        by_load = [measure(load, sides, options) for load in SETUPS[name].loads]
+        for index, rival in enumerate(sides[1:]):
+            report(name, sides[0], rival, (rows[index] for rows in by_load))
 
 
 def processor() -> str:
@@ -129,7 +143,6 @@ def parse() -> argparse.Namespace:
     add("--heap", default="4g", metavar="SIZE", help="maximum heap of Apache's JVMs (default: %(default)s)")
     add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting of metaq; repeatable")
     add("--data", type=Path, metavar="DIR", help="directory on a disk for about 25 GB of temporary data")
-    add("--markdown", action="store_true", help=argparse.SUPPRESS)  # the output always is
 
     add = parser.add_argument_group(f"for {', '.join(WITH_PEERS)}").add_argument
     before = "another metaq binary that takes turns with the first, under its file name; repeatable"
@@ -137,7 +150,7 @@ def parse() -> argparse.Namespace:
     add("--only", type=makes, default=list(MAKES), metavar="NAME,…", help=f"the servers, of {', '.join(MAKES)}")
     add("--json", type=Path, metavar="FILE", help="write the figures of each turn there, as soon as it ends")
     add("--rates", type=rates, default="1000,10000,30000", metavar="N,…", help="steady rates (default: %(default)s)")
-    fsync = "the rate of the row of `steady` that waits for the fsync; 0 leaves it out (default: %(default)s)"
+    fsync = "the rate of the row of `steady` in which all wait for the fsync; 0 for none (default: %(default)s)"
     add("--fsync-rate", type=int, default=1000, metavar="N", help=fsync)
     add("--picture", type=Path, metavar="FILE", help="draw the latencies of `steady3` there, as SVG or PNG")
 

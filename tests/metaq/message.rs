@@ -19,7 +19,7 @@ pub fn view(bytes: &[u8]) -> RecordView<'_> {
 /// The record written again from its fields.
 fn encode_again(view: &RecordView<'_>) -> Vec<u8> {
     let topic = view.topic();
-    let properties = view.properties();
+    let properties = String::from_utf8_lossy(view.properties_bytes());
     let mut out = Vec::new();
     let size =
         encode_record(&mut out, &NewRecord::copy_of(view, &topic, &properties)).expect("a record that was stored");

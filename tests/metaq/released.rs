@@ -73,13 +73,25 @@ async fn a_store_of_version_8_that_was_killed_opens_whole() {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn a_store_of_version_9_that_was_stopped_opens_whole() {
     opens_whole(9, "stopped").await;
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn a_store_of_version_9_that_was_killed_opens_whole() {
     opens_whole(9, "killed").await;
+}
+
+#[tokio::test]
+async fn a_store_of_version_10_that_was_stopped_opens_whole() {
+    opens_whole(10, "stopped").await;
+}
+
+#[tokio::test]
+async fn a_store_of_version_10_that_was_killed_opens_whole() {
+    opens_whole(10, "killed").await;
 }
 
 async fn opens_whole(version: u32, ending: &str) {

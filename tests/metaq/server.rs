@@ -7,6 +7,7 @@ mod health;
 mod limits;
 mod messages;
 mod metadata;
+mod progress;
 mod roles;
 mod settings;
 mod group_starts;

@@ -18,3 +18,4 @@ mod power_cuts;
 mod preload;
 mod rebuilt;
 mod recovery;
+mod seals;

@@ -83,6 +83,7 @@ def play_cases(options: argparse.Namespace, folder: Path) -> int:
             report.skip(trial.TARGET, name, "all", "needs --from OLD_BINARY")
             continue
         its_plan = plan(options, case.service_address, options.old if case.starts_with_old_binary else None)
+        its_plan = replace(its_plan, settings={**case.settings, **its_plan.settings})
         if outcome := trial.play(name, case, its_plan, shape, report, folder / name):
             outcomes.append(outcome)
     print(f"{figures.by_case(outcomes)}\n")

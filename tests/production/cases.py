@@ -1,10 +1,11 @@
 """The cases: which fault each brings about, and how long it lasts."""
 
+import json
 import time
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 
-from .deployment import Deployment
+from .deployment import ASYNC_FLUSH, Deployment
 from .load import PYTHON_GRPC, Load
 from .node import Node
 
@@ -23,6 +24,7 @@ class Case:
     hold_seconds: float = 60
     service_address: bool = False
     starts_with_old_binary: bool = False
+    settings: Mapping[str, str] = field(default_factory=dict)
     prepare: Callable[[Load], None] = lambda _: None
     # The libraries that need not go on before the repair.
     excused: tuple[str, ...] = ()
@@ -30,6 +32,27 @@ class Case:
 
 def cut_off_slave(deployment: Deployment, master: Node) -> None:
     deployment.cut_off(next(node for node in deployment.nodes.values() if node is not master))
+
+
+def upgrade(deployment: Deployment, master: Node) -> None:
+    """Before each stop and at the end, health has to name exactly the members that do not fsync."""
+
+    def check_health() -> None:
+        deployment.await_whole()
+        members = [row["address"] for row in json.loads(deployment.metaq("cluster", "list", "--json"))]
+        setting = ("-k", "flushDiskType", "--format", "{value}")
+        unsynced = {at for at in members if "ASYNC_FLUSH" in deployment.metaq("cluster", "config", at, *setting)}
+        health = json.loads(deployment.metaq("cluster", "health", "--json"))
+        rows = [row for row in health if "a power cut can lose" in row["what"]]
+        if {at for at in members if any(at in row["what"] for row in rows)} != unsynced:
+            raise AssertionError(f"ASYNC_FLUSH is in effect at {sorted(unsynced)}, and health says {rows}")
+        is_mixed = 0 < len(unsynced) < len(members)
+        warns = any(row["state"] == "warning" for row in rows)
+        if warns != is_mixed or any("flushDiskType" in row["what"] for row in health):
+            raise AssertionError(f"with ASYNC_FLUSH at {sorted(unsynced)}, health says {health}")
+
+    deployment.restart_in_turn(master, check_health)
+    check_health()
 
 
 def send_unread_segments(load: Load) -> None:
@@ -95,12 +118,14 @@ _EITHER_WAY = {
 CASES = {
     **_EITHER_WAY,
     **{f"{name}-service": replace(case, service_address=True, excused=()) for name, case in _EITHER_WAY.items()},
+    "silent-master-async": replace(_EITHER_WAY["silent-master"], settings=ASYNC_FLUSH),
+    "killed-master-async": replace(_EITHER_WAY["killed-master"], settings=ASYNC_FLUSH),
     "slow-names": Case(slow_names, hold_seconds=0),
     "stale-names": Case(stale_names(Deployment.renew_addresses), hold_seconds=0),
     "stale-names-service": Case(stale_names(Deployment.renew_addresses), hold_seconds=0, service_address=True),
     "short-names-service": Case(short_names, hold_seconds=0, service_address=True),
     "rotated-names": Case(stale_names(Deployment.rotate_addresses), hold_seconds=0),
-    "rolling-upgrade": Case(Deployment.restart_in_turn, hold_seconds=35, starts_with_old_binary=True),
+    "rolling-upgrade": Case(upgrade, hold_seconds=35, starts_with_old_binary=True),
 }
 SHORT = ["silent-master-service", "cut-off-master-service"]
 MANUAL = [f"{fault}-master{way}" for way in ("-service", "") for fault in ("killed", "silent", "cut-off")]

@@ -31,6 +31,7 @@ SMALL_FILES = {
     "maxHashSlotNum": "10000",
     "maxIndexNum": "200000",
 }
+ASYNC_FLUSH = {"flushDiskType": "ASYNC_FLUSH"}
 # How long the cluster or a client may take to go on. A pause is measured; only beyond this limit is it a failure.
 LIMIT_SECONDS = 120
 

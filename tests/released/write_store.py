@@ -133,7 +133,7 @@ def give_up_a_transaction(metaq: str, data: Path) -> None:
 
 def promote_the_slave(metaq: str, data: Path) -> None:
     """Leaves one message that only the old master has: it is parked at the next start."""
-    server = up(metaq, data, 0)
+    server = up(metaq, data, 0, "brokerRole=ASYNC_MASTER")
     Connection(server.printed["broker"]).send("Payments", "only on the old master")
     server.stop()
     # A pipe cannot be written, so changed settings go to the overrides.

@@ -13,9 +13,7 @@ image:
 groups: 1
 
 # Keys of broker.conf and namesrv.conf. A change restarts the pods, one at a time.
-settings:
-  # A message that got SEND_OK survives a power cut of all nodes too.
-  flushDiskType: SYNC_FLUSH
+settings: {}
 
 # Each pod's volume. Kubernetes refuses a change after the installation.
 storage:

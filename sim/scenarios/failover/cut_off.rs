@@ -57,7 +57,7 @@ pub const NO_WAIT: Scenario = Scenario {
         cluster(draft);
     })
 }
-.reaches("a send waited for the in-sync set in spite of WAIT=false");
+.reaches("a send waited in spite of WAIT=false");
 
 pub const ONLY_CONTROLLERS: Scenario = Scenario {
     play: |world, plan| only_controllers(world, plan).boxed_local(),

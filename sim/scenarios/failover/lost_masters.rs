@@ -18,7 +18,7 @@ use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::triggers::Moment;
-use crate::well_known::TOPIC;
+use crate::well_known::{GROUP, TOPIC};
 use crate::world::{Verdict, World};
 
 const ELECTED: &str = "another master was elected";
@@ -145,6 +145,18 @@ async fn outlast(world: World, plan: Arc<Plan>) -> Verdict {
     }
     stage.heal(&workload).await?;
     stage.judge(&workload).await
+}
+
+pub const BATCHES: Scenario =
+    Scenario::new("failover_batches", "the master dies while its slaves have half a batch; nobody gets that", batches)
+        .reaches("a slave waited for the rest of a batch");
+
+fn batches(draft: &mut Draft) {
+    let mut random = cluster(draft).random("story");
+    draft.producers(2..=2, 200..=200, &[150]).consumer(GROUP, 0).sizes(300..=500).batches(5);
+    // The slaves get the log in small parts, and wait within a batch most of the time.
+    draft.set("haTransferBatchSize", 700).set("haFlowControlEnable", true).set("maxHaTransferByteInSecond", 10_000);
+    at(draft, random.between(1_000, 2_500), kill(MASTER, 4_000));
 }
 
 pub const CHAIN: Scenario =

@@ -6,6 +6,7 @@
 mod balancer;
 mod balancer_stops;
 mod caller;
+mod commits;
 mod drafts;
 mod proxied;
 mod sticky;
@@ -29,6 +30,8 @@ pub(crate) mod recovery;
 pub(crate) mod service_address;
 mod sets;
 mod settings;
+pub(crate) mod slow_disk;
+mod slow_fsync;
 mod stale_routes;
 pub(crate) mod standby;
 mod starts;
@@ -50,16 +53,19 @@ pub const SUBJECT: Subject = Subject {
         (lost_masters::PAUSE, 4),
         (lost_masters::SPLIT, 6),
         (lost_masters::STUCK, 2),
+        (slow_disk::SLOW_DISK, 8),
         (sets::SLAVES, 4),
         (sets::EXPAND, 4),
         (sets::LAST, 4),
         (sets::ALONE, 4),
         (lost_data::ALL_DOWN, 4),
         (lost_masters::CHAIN, 6),
+        (lost_masters::BATCHES, 2),
         (lost_data::DISK, 4),
         (voter::VOTER, 1),
         (voter::UNWRITABLE, 2),
         (voter::RELAYED, 2),
+        (slow_fsync::SLOW_FSYNC, 4),
         (copies::SNAPSHOT, 4),
         (copies::TWIN, 2),
         (sets::HEADLESS, 4),
@@ -91,6 +97,7 @@ pub const SUBJECT: Subject = Subject {
         (teams::LOST_LINKS, 1),
         (throttle::THROTTLE, 4),
         (lite::LITE, 4),
+        (commits::COMMITS, 2),
         (waiting::WAITING, 2),
         (waiting::SLOW_SCAN, 1),
         (operations::ADOPT, 2),

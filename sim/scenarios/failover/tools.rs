@@ -46,6 +46,13 @@ async fn await_findings(stage: &Stage, expected: &str, are_right: impl Fn(&[Stri
     }
 }
 
+/// The state of the row of health that has these words about the broker at `address`, if there is such a row now.
+pub async fn state_of(stage: &Stage, address: &str, words: &str) -> Option<String> {
+    let rows = metaq(stage, "cluster health", None).await.expect("bad health is no error");
+    let is_it = |row: &&Value| row["address"] == address && row["what"].as_str().is_some_and(|it| it.contains(words));
+    Some(rows.as_array()?.iter().find(is_it)?["state"].as_str()?.to_owned())
+}
+
 pub async fn await_healthy(stage: &Stage) -> Verdict {
     await_findings(stage, "`healthy`", <[String]>::is_empty).await
 }

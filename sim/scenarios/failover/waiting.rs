@@ -74,7 +74,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             |more: &[(&str, &str)]| send(TOPIC, message, &[&[(properties::UNIQ_KEY, &*key)][..], more].concat());
         match if world.now() < begun + BUSY_FOR { random.below(4) } else { 3 } {
             kind @ (0 | 1) => {
-                let command = if kind == 0 { keyed(&[]) } else { keyed(&[("TIMER_DELAY_SEC", &seconds)]) };
+                let wait =
+                    if message.is_multiple_of(2) { ("TIMER_DELAY_SEC", &*seconds) } else { (properties::DELAY, "1") };
+                let command = if kind == 0 { keyed(&[]) } else { keyed(&[wait]) };
                 // The send before this one comes again, perhaps to another master.
                 for command in last_send.replace(command.clone()).into_iter().chain([command]) {
                     caller.insist(command).await?;

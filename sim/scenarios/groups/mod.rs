@@ -10,6 +10,7 @@ mod pulls;
 mod requests;
 mod resets;
 mod saves;
+mod shared_fsyncs;
 
 use super::Subject;
 use crate::kit::presets;
@@ -24,6 +25,8 @@ pub const SUBJECT: Subject = Subject {
         (presets::BYSTANDERS, 16),
         (saves::FAILING, 1),
         (saves::AHEAD, 2),
+        (saves::RETRIES, 2),
+        (shared_fsyncs::SHARED, 1),
         (leases::LEASES, 6),
         (pulls::PULLS, 6),
         (clients::LOCKS, 2),

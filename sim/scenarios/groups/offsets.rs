@@ -26,7 +26,7 @@ pub const COMMITS: Scenario = Scenario {
     name: "offset_commits",
     mark: "a restart had to keep exactly the last commit",
     story:
-        "members and a tool commit, also with pulls, while the broker restarts; only the last save interval may be lost",
+        "members and a tool commit while the broker restarts; only the commits in the last save interval's pulls may be lost",
     draft: |d| {
         d.lan().draw("flushConsumerOffsetInterval", &[100, 1_000, 5_000]);
         // As many as are used, with the groups' retry queues and two of the broker's own for transactions: a leaked
@@ -51,8 +51,8 @@ pub const TOOLS: Scenario = Scenario {
 };
 
 const EXACT: &str = "an offset is the last commit that counts";
-/// Commits of the last `flushConsumerOffsetInterval` and 3 s before a crash are exempt.
-const SAVED: &str = "a restart loses only the commits of the last save interval";
+/// Commits in the pulls of the last `flushConsumerOffsetInterval` and 3 s before a crash are exempt.
+const SAVED: &str = "a restart undoes no commit that has got its response";
 /// A held pull gets 3 s.
 const MOVED: &str = "a reset moves the group's members";
 const GROUPS: [&str; 2] = [GROUP, "shipping"];
@@ -80,12 +80,14 @@ struct Position {
 }
 
 impl Position {
-    /// INV-OFF-1: no member but the last puller moves an offset back.
-    fn commit(&mut self, client: usize, offset: u64, now: Duration) {
+    /// INV-OFF-1: no member but the last puller moves an offset back. Returns whether the commit counts.
+    fn commit(&mut self, client: usize, offset: u64, now: Duration) -> bool {
         let is_former_owner = client != TOOL && self.owner.is_some_and(|owner| owner != client);
-        if !(is_former_owner && Some(offset) < self.offset) {
+        let counts = !(is_former_owner && Some(offset) < self.offset);
+        if counts {
             self.former.push((self.offset.replace(offset), now));
         }
+        counts
     }
 
     /// The offsets that the broker may have after a restart.
@@ -216,8 +218,10 @@ impl Offsets {
             return Err(Violation::new(EXACT, format!("{what} in a queue of {END} messages; accepted: {accepted}")));
         }
         let now = self.stage.world.now();
-        if accepted {
-            self.position(group, queue).commit(client, offset, now);
+        let position = self.position(group, queue);
+        if accepted && position.commit(client, offset, now) {
+            // INV-OFF-6: no crash brings an earlier offset back.
+            position.former.iter_mut().for_each(|(former, _)| *former = Some(offset));
         }
         self.check(group, queue, &what).await
     }
@@ -285,7 +289,7 @@ impl Offsets {
             let position = self.position(group, queue);
             let allowed = position.after(restart, saved_within);
             sometimes!(
-                allowed.len() == 1 && !position.former.is_empty(),
+                allowed.iter().all(|offset| *offset == position.offset) && !position.former.is_empty(),
                 "a restart had to keep exactly the last commit"
             );
             if !allowed.contains(&found) {

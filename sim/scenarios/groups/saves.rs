@@ -5,18 +5,21 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::AsyncFlush;
+use metaq::proto::message::names::retry_topic;
 use metaq::proto::remoting::response;
 
 use super::offsets::reset;
 use crate::checkers::Violation;
 use crate::client::peer::Peer;
+use crate::client::requests::{send_back, SendMessage};
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
 use crate::kit::exact::{at_step, choices, CRASH_POINT};
+use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;
-use crate::well_known::GROUP;
+use crate::well_known::{GROUP, TOPIC};
 use crate::world::{Verdict, World};
 
 /// Saves that fail.
@@ -56,6 +59,23 @@ pub const AHEAD: Scenario = Scenario {
     play: |world, plan| ahead(world, plan).boxed_local(),
 };
 
+/// Retries that a saved offset relies on.
+pub const RETRIES: Scenario = Scenario {
+    name: "retries_power_cut",
+    mark: "a restart kept a commit past a failed message",
+    story:
+        "ASYNC_FLUSH: the power goes right after a failed message is sent back and committed; its copy is in the log",
+    draft: |d| {
+        d.lan().flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000);
+        for nth in 1..=ROUNDS {
+            let cut = ProcessFault::PowerCut { machine: "broker-0".to_owned(), down_us: 20_000 };
+            d.push(0, at_step(CRASH_POINT, nth), Fault::Process(cut));
+        }
+    },
+    play: |world, plan| retries(world, plan).boxed_local(),
+};
+
+const RETRIED: &str = "a retry outlasts the commit past its message";
 const SAVED: &str = "a failed save is retried and never acknowledged";
 const LOWERED: &str = "an offset above its queue's end falls to that end for good";
 /// The fault that waits for it ends with a restart of the broker.
@@ -155,6 +175,38 @@ async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
                 }
                 stage.crash_point().await?;
             }
+        }
+    }
+    Ok(())
+}
+
+async fn retries(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = steady(&world, &plan).await;
+    let drive = world.disk(stage.clients.brokers[0]);
+    for round in 0..ROUNDS {
+        let mut member = stage.peer("member");
+        let message = world.next_message();
+        member.join(&[GROUP]).await?;
+        let offset = member.send(0, message, "a").await?;
+        world.sleep(Duration::from_secs(3)).await;
+        member.read(GROUP, 0, offset..offset + 1).await?;
+        let position = drive.ledger().records.iter().find(|it| it.message == message).map_or(0, |it| it.position);
+        let failure = match round % 3 {
+            0 => send_back(GROUP, TOPIC, position, 0, Some(16)),
+            1 => send_back(GROUP, TOPIC, position, -1, Some(16)),
+            // An orderly consumer returns a message in this way, and so does any other after a failed send-back.
+            _ => SendMessage::new(&retry_topic(GROUP), 0).command(body_of(message, 20)),
+        };
+        member.ask(failure).await?;
+        member.commit(GROUP, 0, offset + 1).await?;
+        stage.crash_point().await?;
+
+        let found = stage.peer("member").offset(GROUP, 0).await?;
+        sometimes!(found > Some(offset), "a restart kept a commit past a failed message");
+        let ledger = drive.ledger();
+        let mut copies = ledger.records.iter().filter(|it| it.message == message && it.topic != TOPIC);
+        if !copies.any(|copy| copy.is_on_device(&drive)) {
+            return Err(Violation::new(RETRIED, format!("{GROUP} is at {found:?}, and {message} has no copy")));
         }
     }
     Ok(())

@@ -167,7 +167,8 @@ pub const FLOWS: Scenario =
 
 fn layout(d: &mut Draft, random: &mut Stream) {
     let groups = *random.pick(&[1, 1, 1, 1, 2, 3]);
-    d.brokers(groups..=groups).nameservers(1..=2).flush(&[AsyncFlush, SyncFlush]).named().lan();
+    d.brokers(groups..=groups).nameservers(1..=2).named().lan();
+    d.flush(&[AsyncFlush, SyncFlush, SyncFlush, SyncFlush]);
     match random.below(5) {
         0 => {}
         1 => _ = d.slaves(1..=2).draw("brokerRole", &["ASYNC_MASTER", "SYNC_MASTER"]),

@@ -3,6 +3,7 @@
 mod bit_rot;
 mod copies;
 mod data_lost;
+mod default_role;
 mod fenced_master;
 mod flow_control;
 mod histories;
@@ -23,6 +24,7 @@ pub const SUBJECT: Subject = Subject {
     about: "Masters and slaves",
     scenarios: &[
         (quorum_rules::RULES, 5),
+        (default_role::DEFAULT_ROLE, 4),
         (flow_control::FLOW_CONTROL, 2),
         (fenced_master::FENCED, 3),
         (slave_pulls::PULLS, 4),

@@ -31,6 +31,7 @@ pub const FAILED_SYNC: Scenario = Scenario::new(
     |d| {
         d.consumer(GROUP, 0).producers(1..=2, 200..=200, &[100]);
         d.flush(&[SyncFlush, SyncFlush, AsyncFlush]).before_sync(2..=2, &["fail_syncs", "fail_syncs_reverting"]);
+        d.before_sync(2..=3, &["fail_syncs_unwritten"]);
         d.fault(1..=1, "long", |d| Fault::Disk(DiskFault::FailSyncs { machine: d.broker(), count: 1, for_us: 6_000_000 }));
         d.faults(0..=2, &["power_cut", "kill"]);
         let failures = ["fail_syncs", "fail_syncs_reverting", "write_errors", "dir_sync_errors", "rename_errors"];

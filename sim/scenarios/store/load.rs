@@ -11,7 +11,7 @@ use crate::well_known::GROUP;
 /// What the simulator's own speed is measured with: a thousand messages a second for ten seconds.
 pub const BUSY: Scenario =
     Scenario::new("busy", "three brokers, two NameServers, eight clients, a thousand messages a second", |d| {
-        d.usual().nameservers(2..=2).brokers(3..=3).flush(&[AsyncFlush]);
+        d.usual().nameservers(2..=2).brokers(3..=3);
         d.consumer(GROUP, 0).producers(7..=7, 10_000..=10_000, &[12]);
     })
     .reaches("a waiting pull was woken");

@@ -1,7 +1,9 @@
 //! The store and the disk under one broker.
 
+mod batches;
 mod cluster;
 pub(crate) mod cold;
+mod commit_steps;
 mod deduplication;
 mod disks;
 mod hoarders;
@@ -25,6 +27,7 @@ pub const SUBJECT: Subject = Subject {
         (store_crash::STALLED, 4),
         (store_crash::KILL, 4),
         (store_crash::ASYNC_POWER_CUT, 8),
+        (batches::POWER_CUT, 2),
         (cluster::CALM, 1),
         (cluster::BROKER_POWER_CUT, 2),
         (cluster::BROKER_KILL, 2),
@@ -42,6 +45,8 @@ pub const SUBJECT: Subject = Subject {
         (upkeep::INHERITED, 2),
         (upkeep::SLAVE_SYNCS, 1),
         (upkeep::NAMESERVER_OUT, 2),
+        (commit_steps::ALONE, 4),
+        (commit_steps::WITH_SLAVES, 2),
         (disks::SLOW, 1),
         (disks::FAILED_SYNC, 3),
         (disks::FULL, 1),

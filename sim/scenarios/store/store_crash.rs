@@ -219,7 +219,7 @@ pub fn read_one(store: &Arc<Store>, id: u32, from: u64) -> Result<Option<(u64, M
     let broken = |finding: String| Violation::new("reads give what was written", finding);
     let read = store.read(&queue, from, &limits, &mut |_: &EntryForFilter| true, &mut out);
     read.map_err(|error| broken(format!("offset {} of queue {id}: {error}", from.0)))?;
-    match iterate(&out, BodyCrc::Verify).next() {
+    match iterate(&out, BodyCrc::VerifyRecord).next() {
         None => Ok(None),
         Some(Err(error)) => Err(broken(format!("offset {} of queue {id}: {error}", from.0))),
         Some(Ok(record)) => {

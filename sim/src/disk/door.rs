@@ -247,6 +247,12 @@ impl File for SimFile {
         self.drive.prefetch(&self.inode, at, len as usize);
     }
 
+    fn forget_cached(&self, at: u64, len: u64) -> io::Result<()> {
+        self.life.check()?;
+        lock(&self.inode).forget_lost(at, len as usize);
+        Ok(())
+    }
+
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         self.check_write()?;
         let missing = lock(&self.inode).cache.missing(at, bytes.len());

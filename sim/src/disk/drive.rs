@@ -230,11 +230,13 @@ impl Drive {
             faults.syncs -= 1;
             crate::marks::mattered(match faults.failed_pages {
                 FailedPages::Clean => "fail_syncs",
+                FailedPages::Unwritten => "fail_syncs_unwritten",
                 FailedPages::Reverted => "fail_syncs_reverting",
                 FailedPages::Dirty => "fail_syncs_keeping",
             });
             match faults.failed_pages {
                 FailedPages::Clean => inode.fail(mark, crashes),
+                FailedPages::Unwritten => inode.fail_unwritten(mark, crashes),
                 FailedPages::Reverted => {
                     tree.has_undone_writes = true;
                     inode.fail_reverting(mark, crashes);

@@ -60,6 +60,23 @@ fn a_failed_sync_leaves_the_pages_clean_reverted_or_dirty() {
 }
 
 #[test]
+fn an_unwritten_page_reaches_the_device_only_after_it_has_left_the_cache() {
+    for (forgets, kept) in [(false, 0), (true, b'y')] {
+        simulate(1, |world| async move {
+            let (node, env) = machine(&world);
+            write_synced(&*env.disk, "/a", &[]).await;
+            world.disk(node).fail_syncs_with(1, FailedPages::Unwritten);
+            overwrite(&env, b'x').await.unwrap_err();
+            if forgets {
+                env.disk.open(path("/a"), OpenMode::Read).unwrap().forget_cached(0, 1024).unwrap();
+            }
+            overwrite(&env, b'y').await.unwrap();
+            assert_eq!(read(&*reboot(&world, node).disk, "/a").unwrap(), [kept; 1024]);
+        });
+    }
+}
+
+#[test]
 fn reverted_pages_keep_what_was_written_since() {
     simulate(3, |world| async move {
         let (node, env) = machine(&world);

@@ -1,6 +1,6 @@
 //! The faults that can be injected into a disk.
 //!
-//! `env::Disk` allows some faults, so every store must survive them: failed fsyncs (in three ways, as file systems
+//! `env::Disk` allows some faults, so every store must survive them: failed fsyncs (in four ways, as file systems
 //! differ), other failed calls, a lack of space, file descriptors or inodes, slowness, and the loss of unsynced data.
 //!
 //! Other faults go beyond that contract: a device fakes fsyncs, loses or misdirects writes, corrupts data, or is
@@ -33,6 +33,9 @@ pub enum FailedPages {
     /// it (ext4, XFS).
     #[default]
     Clean,
+    /// As `Clean`. Also, a page that the device had never had reads as zeros there, whatever is written to it and
+    /// fsynced, until it has left the page cache (ext4, whose extent stays marked as unwritten).
+    Unwritten,
     /// The pages revert to the device's content: readers see the write undone at once (Btrfs).
     Reverted,
     /// The pages keep the new content and stay dirty: a later fsync retries, and its success does mean that they are

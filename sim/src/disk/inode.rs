@@ -49,6 +49,8 @@ pub(super) struct Inode {
     pub(super) is_error_reported: bool,
     /// Pages that a failed sync left clean in the cache though the device does not have them.
     lost: BTreeSet<usize>,
+    /// The lost pages that no write can bring to the device while they are cached.
+    unwritten: BTreeSet<usize>,
     /// The indexes of the pages that count as evicted from the page cache, so that reading them takes time. Their bytes
     /// stay in the field `cache`.
     pub(super) cold: BTreeSet<usize>,
@@ -68,6 +70,7 @@ impl Inode {
             errors: 0,
             is_error_reported: true,
             lost: BTreeSet::new(),
+            unwritten: BTreeSet::new(),
             cold: BTreeSet::new(),
         }
     }
@@ -112,6 +115,7 @@ impl Inode {
     pub(super) fn set_len(&mut self, len: u64) {
         if len != self.cache.len() {
             self.cache.set_len(len);
+            self.unwritten.retain(|page| ((page * PAGE) as u64) < len);
             self.changes.push(Change::SetLen(len));
         }
     }
@@ -159,7 +163,33 @@ impl Inode {
                 }
             }
         }
+        self.lose_unwritten();
         self.forget(count);
+    }
+
+    /// Undoes the writes to the device that have gone to unwritten pages.
+    fn lose_unwritten(&mut self) {
+        for page in &self.unwritten {
+            self.durable.clear_page(*page);
+            self.lost.insert(*page);
+        }
+    }
+
+    /// Drops the lost pages of a range from the page cache, which then has the device's content. A page that is dirty
+    /// again stays, as if it had been written back.
+    pub(super) fn forget_lost(&mut self, at: u64, len: usize) {
+        let lost: Vec<usize> = self.lost.range(pages(at, len)).copied().collect();
+        for page in lost {
+            let is_on_page =
+                |change: &Change| matches!(*change, Change::Write { at, len, .. } if pages(at, len).contains(&page));
+            if self.unwritten.remove(&page) || !self.changes.iter().any(is_on_page) {
+                self.lost.remove(&page);
+                let start = (page * PAGE) as u64;
+                let mut bytes = vec![0; self.cache.len().saturating_sub(start).min(PAGE as u64) as usize];
+                self.durable.read(start, &mut bytes);
+                self.cache.write(start.min(self.cache.len()), &bytes);
+            }
+        }
     }
 
     /// Simulates a failed fsync of the file's first `mark` changes: only some sectors reach the device, but all pages
@@ -175,7 +205,16 @@ impl Inode {
         // stop.
         let lengths = self.lengths(count);
         self.durable = self.image(count, lengths, Style::Each, choose);
+        self.lose_unwritten();
         self.forget(count);
+    }
+
+    /// As [`Inode::fail`], and the pages that the device had never had become unwritten.
+    pub(super) fn fail_unwritten(&mut self, mark: u64, choose: &mut dyn Choose) {
+        let before = self.durable.clone();
+        self.fail(mark, choose);
+        self.unwritten.extend(self.lost.iter().filter(|page| before.missing((**page * PAGE) as u64, 1) > 0));
+        self.lose_unwritten();
     }
 
     /// As [`Inode::fail`], but the affected pages in the cache revert to the device's content.
@@ -207,6 +246,8 @@ impl Inode {
         let lengths = style.lengths(self.lengths(self.changes.len()), choose);
         self.durable = self.image(self.changes.len(), lengths, style, choose);
         self.forget(self.changes.len());
+        self.lose_unwritten();
+        self.unwritten.clear();
         self.lost.clear();
         self.cache = self.durable.clone();
         // The reboot discards an unreported write-back error, which only the kernel knew of.

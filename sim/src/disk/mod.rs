@@ -7,7 +7,7 @@
 //!   512 bytes, with or without the file's length. A kernel crash tears no write.
 //! - Directory entries are independent of data until their directory is fsynced, so a rename may survive without the
 //!   file's data.
-//! - A failed fsync leaves the device without some of the bytes, and the page cache in one of three states
+//! - A failed fsync leaves the device without some of the bytes, and the page cache in one of four states
 //!   ([`FailedPages`]).
 //! - Calls fail, and space, inodes and file descriptors run out.
 //! - Fsyncs and allocations take time, now and then long. Pages leave the page cache, and then reads take time too.

@@ -69,6 +69,13 @@ impl Pages {
         len
     }
 
+    /// Makes one page a hole.
+    pub(super) fn clear_page(&mut self, index: usize) {
+        if let Some(page) = self.pages.get_mut(index) {
+            *page = None;
+        }
+    }
+
     /// Copies one page from `other`, if both have a page of this index.
     pub(super) fn copy_page(&mut self, index: usize, other: &Pages) {
         if let (Some(mine), Some(theirs)) = (self.pages.get_mut(index), other.pages.get(index)) {

@@ -41,6 +41,14 @@ impl Drive {
         let settings = &mut self.lock().settings;
         *settings = DriveSettings { stalls_per_mille: 0, capacity: settings.capacity, ..DriveSettings::SSD };
     }
+
+    /// Like [`Drive::make_steady`], and each fsync takes about a millisecond, so that a slowed disk has a known speed.
+    pub(crate) fn make_even(&self) {
+        self.make_steady();
+        let settings = &mut self.lock().settings;
+        settings.sync_min = std::time::Duration::from_micros(1_000);
+        settings.sync_max = std::time::Duration::from_micros(1_050);
+    }
 }
 
 impl super::pages::Pages {

@@ -43,6 +43,8 @@ pub enum DiskFault {
         /// The time until the operator restarts the broker.
         for_us: u64,
     },
+    /// As `fail_syncs`, and no later write to the same cached pages reaches the device, if they were new.
+    FailSyncsUnwritten(Calls),
     /// The kernel's background write-back of dirty pages fails, outside any fsync.
     WriteBackFails {
         machine: String,
@@ -120,6 +122,11 @@ pub(super) const KINDS: &[Kind] = &[
         },
     },
     Kind {
+        name: "fail_syncs_unwritten",
+        harm: Harm::UnsyncedAndProcess,
+        draw: |d| Fault::Disk(DiskFault::FailSyncsUnwritten(calls(d))),
+    },
+    Kind {
         name: "write_back_fails",
         harm: Harm::UnsyncedAndProcess,
         draw: |d| {
@@ -184,6 +191,7 @@ impl DiskFault {
             | DiskFault::FailSyncs { for_us, .. }
             | DiskFault::FailSyncsReverting { for_us, .. }
             | DiskFault::FailSyncsKeeping { for_us, .. }
+            | DiskFault::FailSyncsUnwritten(Calls { for_us, .. })
             | DiskFault::WriteBackFails { for_us, .. }
             | DiskFault::DiskFull { for_us, .. } => *for_us,
             DiskFault::ReadErrors(calls)
@@ -203,6 +211,7 @@ impl DiskFault {
         | DiskFault::FailSyncs { machine, .. }
         | DiskFault::FailSyncsReverting { machine, .. }
         | DiskFault::FailSyncsKeeping { machine, .. }
+        | DiskFault::FailSyncsUnwritten(Calls { machine, .. })
         | DiskFault::WriteBackFails { machine, .. }
         | DiskFault::ReadErrors(Calls { machine, .. })
         | DiskFault::WriteErrors(Calls { machine, .. })
@@ -267,11 +276,13 @@ impl DiskFault {
             }
             DiskFault::FailSyncs { count, .. }
             | DiskFault::FailSyncsReverting { count, .. }
-            | DiskFault::FailSyncsKeeping { count, .. } => {
+            | DiskFault::FailSyncsKeeping { count, .. }
+            | DiskFault::FailSyncsUnwritten(Calls { count, .. }) => {
                 world.excuse(node);
                 let pages = match self {
                     DiskFault::FailSyncsReverting { .. } => FailedPages::Reverted,
                     DiskFault::FailSyncsKeeping { .. } => FailedPages::Dirty,
+                    DiskFault::FailSyncsUnwritten(_) => FailedPages::Unwritten,
                     _ => FailedPages::Clean,
                 };
                 disk.fail_syncs_with(*count, pages);

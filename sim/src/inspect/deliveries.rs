@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::config::broker::{BrokerConfig, FlushDiskType};
+use metaq::config::broker::BrokerConfig;
 use metaq::proto::message::properties::{TIMER_DELAY_MS, TIMER_OUT_MS};
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 
@@ -24,30 +24,21 @@ pub(crate) const PUNCTUAL: &str = "due messages are written on time";
 /// The checker that delayed and timed messages that are due are written to their real topic in order. Disk errors and a
 /// full disk excuse a wrong order.
 pub(crate) const IN_ORDER: &str = "due messages keep their order";
-/// The checker that a delayed or timed message is delivered twice only after a crash. A repetition is also excused by
-/// disk errors, pauses, and a stop whose last fsync takes over 2 s.
-pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
+/// The checker of INV-DLY-2 and INV-TMR-1: a delayed or timed message is delivered again only if its first copy never
+/// became durable.
+pub(crate) const REPEATED: &str = "a durable delivery is not repeated";
 
 /// How long after it is due a delayed or timed message may be written to its real topic. This allows for the task of a
 /// delay level, which sleeps for 100 ms when it has nothing to deliver.
 const LATE_MAX: Duration = Duration::from_millis(200);
-/// The interval at which a broker retries saving how far it has delivered delayed messages, while those deliveries are
-/// not yet fsynced in the commit log.
-const SAVE_RETRY_MS: u64 = 500;
-/// How long a stopping broker is sure to wait for the fsync of the delayed and timed messages that it has written to
-/// their real topics. It waits for 2 s by its own clock, which may run fast.
-const STOP_WAITS: Duration = Duration::from_millis(1_900);
 
 /// The commit log records of a master without slaves, and the restarts and faults of its machine.
 #[derive(Debug, Default)]
 pub(crate) struct Machine<'a> {
     records: &'a [Record],
     processes: &'a [Process],
-    /// When processes began to serve (`starts`), and when they died or got the signal to stop (`ends`).
+    /// When processes began to serve.
     starts: Vec<Duration>,
-    ends: Vec<Duration>,
-    /// When clean stops were complete.
-    stops: Vec<Duration>,
     /// The periods in which the clock was set or wrong.
     clock_faults: Vec<(Duration, Duration)>,
     /// The time at which a fault first shrank the disk. From then on, writing a due message to its real topic may have
@@ -69,8 +60,6 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
     world.noted(node, |noted| {
         match noted.what {
             What::BrokerServes => machine.starts.push(noted.at),
-            What::Killed | What::PowerCut | What::OsCrash | What::AskedToStop => machine.ends.push(noted.at),
-            What::Stopped => machine.stops.push(noted.at),
             What::ClockShifted | What::ClockStepped => machine.clock_faults.push((noted.at, noted.at)),
             What::ClockDisturbed => {
                 machine.clock_faults.push((noted.at, noted.at + Duration::from_micros(noted.numbers[0])))
@@ -103,8 +92,10 @@ impl Machine<'_> {
                     || hindered(process, from, copy.written_at)
             };
             self.is_punctual(origin, copy, config, &|from| has_moves || is_hindered(from))?;
-            if let Some(first) = last_copies.insert(index, copy) {
-                self.may_repeat(first, copy, hindered)?;
+            if let Some(first) = last_copies.insert(index, copy).filter(|first| first.durable_at.is_some()) {
+                let [first_at, second_at] = [first.written_at, copy.written_at];
+                let finding = format!("{first} was written at {first_at:.3?} and again at {second_at:.3?}");
+                return Err(Violation::new(REPEATED, finding));
             }
             // Order is required within a series: one delay level, or one second of the timer.
             let series = (copy.process, &origin.topic, origin.queue_id, timer_second(origin));
@@ -147,44 +138,6 @@ impl Machine<'_> {
         }
         Err(Violation::new(PUNCTUAL, format!("{copy} was due at {due_at:.3?} and written at {:.3?}", copy.written_at)))
     }
-
-    /// The time at which the broker process with this index finished a clean stop. `None` if it did not stop cleanly,
-    /// or if a delayed or timed message that it delivered was not durable within [`STOP_WAITS`] of the signal to stop.
-    fn stopped_in_order(&self, process: usize) -> Option<Duration> {
-        let life = self.processes[process].started_at..self.processes.get(process + 1)?.started_at;
-        let stopped_at = self.stops.iter().find(|at| life.contains(*at))?;
-        let asked_at = self.ends.iter().find(|at| **at > life.start)?;
-        let mut copies = self.records.iter().filter(|record| record.process == process && record.origin.is_some());
-        copies.all(|copy| copy.durable_at.is_some_and(|at| at <= *asked_at + STOP_WAITS)).then_some(*stopped_at)
-    }
-
-    /// Checks a delayed or timed message that was written to its real topic twice, as `first` and `second`. That is a
-    /// violation if the broker process that wrote `first` had the time to save its delivery progress.
-    fn may_repeat(&self, first: &Record, second: &Record, hindered: Hindered<'_>) -> Verdict {
-        let process = &self.processes[first.process];
-        let (Some(config), Some(_)) = (&process.config, first.durable_at) else { return Ok(()) };
-        let ended_at = self.ends.iter().copied().find(|at| *at >= first.written_at).unwrap_or(Duration::MAX);
-        let until = ended_at.min(second.written_at);
-        let sync_ms = match config.flush_disk_type {
-            FlushDiskType::SyncFlush => 0,
-            FlushDiskType::AsyncFlush => config.flush_interval_commit_log,
-        };
-        // The delivery progress is saved only once the log is fsynced that far. Allow for two such waits: one of a save
-        // that was already pending, and one of the save that covers this delivery.
-        let saved_within = config.flush_delay_offset_interval.max(100) + 2 * (sync_ms + SAVE_RETRY_MS);
-        let limit = Duration::from_millis(saved_within + saved_within / 50);
-        let had_time = first.process == second.process || process.activity.idle(first.written_at, until) > limit;
-        let stopped_at = self.stopped_in_order(first.process);
-        if !(had_time || stopped_at.is_some()) || hindered(process, first.written_at, stopped_at.unwrap_or(until)) {
-            return Ok(());
-        }
-        let first_at = first.written_at;
-        let second_at = second.written_at;
-        let finding = format!(
-            "{first} was written at {first_at:.3?} and again at {second_at:.3?}; progress is saved within {limit:?}"
-        );
-        Err(Violation::new(REPEATED, finding))
-    }
 }
 
 /// The time at which a record of the timer topic is due: the end of the second that it names.
@@ -224,13 +177,12 @@ mod tests {
         let starts = vec![ms(0), ms(end_ms + 1)];
         let processes =
             [0, 1].map(|index| Process { started_at: starts[index], config: config.clone(), ..Process::default() });
-        let machine =
-            Machine { records: &records, processes: &processes, starts, ends: vec![ms(*end_ms)], ..Machine::default() };
+        let machine = Machine { records: &records, processes: &processes, starts, ..Machine::default() };
         machine.check(&|_, _, _| false)
     }
 
     #[test]
-    fn deliveries_are_punctual_ordered_and_repeated_only_after_a_crash() {
+    fn deliveries_are_punctual_ordered_and_never_repeated() {
         judges::<Sight, _>(
             check,
             &[
@@ -238,13 +190,13 @@ mod tests {
                 ((&[(0, 1_300, 0)], 60_000), "it is late"),
                 ((&[(1, 1_000, 0), (0, 1_000, 0)], 60_000), "the second overtakes the first"),
                 ((&[(0, 1_000, 0), (0, 1_100, 0)], 60_000), "one process delivers it twice"),
-                ((&[(0, 1_000, 0), (0, 60_010, 1)], 60_000), "there was a minute to save the progress"),
+                ((&[(0, 1_000, 0), (1, 1_000, 0), (0, 5_010, 1)], 5_000), "the log shows the first delivery"),
             ],
             &[
                 ((&[(0, 1_000, 0)], 60_000), "it is on time"),
                 ((&[(0, 1_100, 0)], 60_000), "the level slept"),
                 ((&[(0, 1_000, 0), (1, 1_000, 0)], 60_000), "they are in order"),
-                ((&[(0, 1_000, 0), (1, 1_000, 0), (0, 5_010, 1)], 5_000), "the crash came before the save"),
+                ((&[(0, 1_000, 0), (1, 1_100, 1)], 1_050), "the next process goes on behind the first"),
                 ((&[(0, 1_000, 1)], 500), "the next process delivers it"),
             ],
         );

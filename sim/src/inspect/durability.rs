@@ -136,8 +136,8 @@ pub(crate) fn without_lost(history: &[Timed], all: &Records<'_>, lost: &[&Record
     let amend = |(at, event): &Timed| {
         let behind = all.behind(event);
         let is_void = match event {
-            // A message may have been sent back for a retry more than once, and the event does not identify its record.
-            Event::HandedBack(..) => behind.iter().any(is_lost),
+            // A retry is fsynced before its response (INV-ACC-5).
+            Event::HandedBack(..) => false,
             _ => !behind.is_empty() && behind.iter().all(is_lost),
         };
         match event {

@@ -23,6 +23,7 @@ use metaq::config::broker::BrokerConfig;
 use metaq::env::{Env, Millis};
 use metaq::proto::message::properties;
 use metaq::proto::message::record::{parse, BodyCrc, Parsed, RecordView, BLANK_SIZE, MAGIC_AT, MAGIC_BLANK};
+use metaq::proto::message::seal;
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 
 pub(crate) use activity::Activity;
@@ -65,6 +66,8 @@ pub(crate) struct Record {
     /// forward in the log, is durable.
     is_delivered: bool,
     is_entry_checked: bool,
+    /// Whether the next record belongs to the same batch.
+    is_continued: bool,
     /// Whether a fault has removed the record's segment file.
     has_lost_segment: bool,
     /// The path and the first log position of the record's segment.
@@ -209,6 +212,7 @@ impl Ledger {
             record.offset = view.queue_offset().0;
             record.message = view.body().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
             record.store_time = view.store_timestamp();
+            record.is_continued = seal::is_continued(&view);
             if record.property(properties::REAL_TOPIC).is_some() {
                 let key = record.property(properties::UNIQ_KEY).unwrap_or_default().to_owned();
                 let identity = (view.body_crc(), view.born_timestamp(), view.reconsume_times(), key);
@@ -242,10 +246,10 @@ impl Ledger {
     }
 
     /// Notes which records have reached the device. A record after a gap is not durable, because recovery stops at the
-    /// gap.
+    /// gap. Nor is a part of a batch, which recovery truncates.
     fn synced(&mut self, drive: &Drive, now: Duration) {
         while let Some(index) = self.unsynced.first().map(|position| self.present[position]) {
-            if !self.records[index].is_on_device(drive) {
+            if !self.unsynced().take_while(|record| record.is_on_device(drive)).any(|record| !record.is_continued) {
                 return;
             }
             self.unsynced.pop_first();

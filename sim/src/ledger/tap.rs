@@ -260,6 +260,10 @@ impl File for TappedFile {
         self.file.prefetch(at, len);
     }
 
+    fn forget_cached(&self, at: u64, len: u64) -> io::Result<()> {
+        self.file.forget_cached(at, len)
+    }
+
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         let result = self.file.write_at(at, bytes);
         if result.is_ok() {

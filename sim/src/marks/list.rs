@@ -86,6 +86,7 @@ pub(super) const OF_SUBJECTS: &[&str] = &[
     "health warned of a stopped balancer",
     "another master was elected",
     "sends went on at the successor of a stuck master",
+    "sends went on beside a slow disk",
     "a doubted member was elected",
     "the in-sync set shrank",
     "a master confirmed a record alone",
@@ -146,6 +147,8 @@ pub(super) const OF_SUBJECTS: &[&str] = &[
     // scenarios/groups/
     "a member without heartbeats expired while the others stayed",
     "a restart had to keep exactly the last commit",
+    "a restart kept a commit past a failed message",
+    "many messages shared an fsync",
     "a restart came right after a tool changed offsets",
     "a lock was refused just before its lease ended",
     "a held pull stayed held behind a message of another tag",

@@ -56,6 +56,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("fail_syncs", "{count} fsyncs fail on {machine} within {for_us}; the pages count as clean"),
     ("fail_syncs_reverting", "{count} fsyncs fail on {machine} within {for_us}; the writes are undone"),
     ("fail_syncs_keeping", "{count} fsyncs fail on {machine} within {for_us}; the pages stay dirty"),
+    ("fail_syncs_unwritten", "{count} fsyncs fail on {machine} within {for_us}; new pages stay unwritten"),
     ("write_back_fails", "the kernel of {machine} fails to write its dirty pages back"),
     ("read_errors", "{count} reads fail on {machine} within {for_us}"),
     ("write_errors", "{count} writes fail on {machine} within {for_us}"),

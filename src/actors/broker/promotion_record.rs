@@ -34,17 +34,19 @@ pub(crate) struct SavedRole {
     pub former_id: u64,
     /// The state version of the broker's tables after the promotion.
     pub state_version: i64,
-    /// SYNC_MASTER or ASYNC_MASTER.
+    /// Any role but SLAVE.
     pub broker_role: BrokerRole,
     /// The replicas that a SYNC_MASTER waits for, itself included. The setting `inSyncReplicas` overrides it.
     pub in_sync_replicas: u32,
 }
 
 impl SavedRole {
-    /// The role of a master that acknowledges a message once `nodes_needed` replicas have it.
+    /// The role of a master that acknowledges a message once `nodes_needed` replicas have it. With 0, nobody has
+    /// chosen a number, and the master gets the default role.
     pub fn new(former_id: u64, state_version: i64, nodes_needed: usize) -> SavedRole {
         let (broker_role, in_sync_replicas) = match nodes_needed {
-            0 | 1 => (BrokerRole::AsyncMaster, 0),
+            0 => (BrokerRole::Master, 0),
+            1 => (BrokerRole::AsyncMaster, 0),
             needed => (BrokerRole::SyncMaster, needed as u32),
         };
         SavedRole { former_id, state_version, broker_role, in_sync_replicas }
@@ -54,7 +56,8 @@ impl SavedRole {
     pub fn settings(&self) -> String {
         let role = match self.broker_role {
             BrokerRole::SyncMaster => format!("SYNC_MASTER\ninSyncReplicas={}", self.in_sync_replicas),
-            _ => "ASYNC_MASTER".to_owned(),
+            BrokerRole::AsyncMaster => "ASYNC_MASTER".to_owned(),
+            BrokerRole::Master | BrokerRole::Slave => "MASTER".to_owned(),
         };
         format!("brokerRole={role}\nbrokerId={MASTER_ID}\n")
     }

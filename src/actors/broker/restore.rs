@@ -19,7 +19,7 @@ pub(super) enum Unmoved {
     Ever(DueError),
 }
 
-/// Reads the record at `position` into `bytes`, and verifies its CRC: a corrupt body must not be copied under a fresh
+/// Reads the record at `position` into `bytes`, and verifies its CRC: corrupt bytes must not be copied under a fresh
 /// checksum.
 pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
     bytes.clear();
@@ -27,7 +27,7 @@ pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u
         StoreError::NoRecord { .. } => Unmoved::Ever(DueError::Gone),
         error => Unmoved::Now(error),
     })?;
-    match parse(bytes, BodyCrc::Verify) {
+    match parse(bytes, BodyCrc::VerifyRecord) {
         Ok(Parsed::Record(record)) => Ok(record),
         _ => Err(Unmoved::Ever(DueError::Damaged)),
     }

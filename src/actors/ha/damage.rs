@@ -37,7 +37,7 @@ pub(super) fn next_record(bytes: &[u8], at: u64, in_file: u64) -> Option<usize> 
     let says = |from: usize| bytes.get(from + PHYSICAL_OFFSET_AT..)?.first_chunk().map(|at| u64::from_be_bytes(*at));
     let last = bytes.len().min(in_file as usize);
     let begins =
-        |from: &usize| says(*from) == Some(at + *from as u64) && parse(&bytes[*from..], BodyCrc::Verify).is_ok();
+        |from: &usize| says(*from) == Some(at + *from as u64) && parse(&bytes[*from..], BodyCrc::VerifyRecord).is_ok();
     (1..last).find(begins).or((last as u64 == in_file).then_some(last))
 }
 

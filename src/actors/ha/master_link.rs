@@ -21,9 +21,9 @@ use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
-use crate::store::{FlushMode, ReplicateError};
+use crate::store::{FlushMode, ReplicateError, Split};
 
-/// The size limit of an incomplete record, or of a segment's end filler, that is buffered across frames.
+/// The size limit of an incomplete record or batch, or of a segment's end filler, that is buffered across frames.
 pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;
 /// How long a slave waits for the first log bytes. An Apache master that has them sends them within this time.
 const FIRST_BYTES_MS: u64 = 15_000;
@@ -56,6 +56,8 @@ pub(super) struct MasterLink<'a> {
     more_waits: bool,
     /// The confirmed position that the master sent last.
     confirmed: u64,
+    /// Where the epochs of the master's log end, in order, as of its handshake.
+    epoch_ends: Vec<PhysicalOffset>,
     protocol: Protocol,
     alarm: Alarm,
 }
@@ -90,6 +92,7 @@ impl<'a> MasterLink<'a> {
             log: Default::default(),
             more_waits: false,
             confirmed: Default::default(),
+            epoch_ends: Vec::new(),
             protocol,
             alarm: Default::default(),
         })
@@ -156,6 +159,7 @@ impl<'a> MasterLink<'a> {
     pub(super) async fn handshake(&mut self) -> Result<MasterHandshake, End> {
         loop {
             if let Some(handshake) = self.follower.handshake()? {
+                self.epoch_ends = handshake.epochs.iter().map(|epoch| epoch.start).chain([handshake.end]).collect();
                 return Ok(handshake);
             }
             self.turn().await?;
@@ -256,17 +260,17 @@ impl<'a> MasterLink<'a> {
             if task.is_stopped() {
                 return Err(End::Stopped);
             }
-            let at = task.ha.store().end();
-            let bytes = std::mem::take(&mut self.log);
-            let replicated = task.writer.replicate(at, bytes, confirmed).await;
-            let replicated = replicated.ok_or(End::Stopped)?;
-            self.log = replicated.rest;
-            match replicated.result {
-                Err(ReplicateError::Damaged { at: corrupt_at, what }) => {
-                    self.log.drop_front((corrupt_at.0 - at.0) as usize);
-                    let lasts = task.corruption.lasts(corrupt_at, self.log.bytes(), task.now());
+            match self.replicate(confirmed, self.split()).await {
+                Err(End::Replicate(ReplicateError::Damaged { at: corrupt_at, what })) => {
+                    let of_same_batch = (corrupt_at.0 - task.ha.store().end().0) as usize;
+                    let lasts = task.corruption.lasts(corrupt_at, &self.log.bytes()[of_same_batch..], task.now());
                     if !lasts || task.ha.env().canary(Canary::SlaveStopsAtDamage) {
                         return Err(ReplicateError::Damaged { at: corrupt_at, what }.into());
+                    }
+                    // Append the records of the batch that precede the corrupt one.
+                    match self.replicate(confirmed, Split::At(corrupt_at)).await {
+                        Err(End::Replicate(ReplicateError::Damaged { .. })) => {}
+                        result => result?,
                     }
                     self.copy_corrupt(corrupt_at).await?;
                 }
@@ -276,6 +280,31 @@ impl<'a> MasterLink<'a> {
                 return Err(End::TooLarge);
             }
         }
+    }
+
+    /// Passes the received bytes to the log writer, and keeps those that it has not appended.
+    async fn replicate(&mut self, confirmed: Option<PhysicalOffset>, split: Split) -> Result<(), End> {
+        let store = self.task.ha.store();
+        let at = store.end();
+        let bytes = std::mem::take(&mut self.log);
+        let replicated = self.task.writer.replicate(at, bytes, confirmed, split).await.ok_or(End::Stopped)?;
+        self.log = replicated.rest;
+        if matches!(replicated.result, Err(ReplicateError::Damaged { .. })) {
+            self.log.drop_front((store.end().0 - at.0) as usize);
+        }
+        Ok(replicated.result?)
+    }
+
+    /// Where the received bytes may be appended although their last batch is incomplete.
+    ///
+    /// A broker that does not know seals may have become the master with half a batch. That half ends an epoch, or the
+    /// master's log, and the master waits for this slave to acknowledge it. An Apache master names neither position.
+    fn split(&self) -> Split {
+        if self.protocol == Protocol::Plain || self.log.len() > RECORD_BYTES_MAX {
+            return Split::Anywhere;
+        }
+        let own_end = self.task.ha.store().end();
+        self.epoch_ends.iter().find(|end| **end > own_end).map_or(Split::Nowhere, |end| Split::At(*end))
     }
 
     /// Appends the master's corrupt bytes from `at` up to the next valid record. Does nothing until that has arrived.

@@ -109,7 +109,15 @@ impl Session {
 
     async fn serve(&mut self) -> Result<(), End> {
         let mut alarm = Alarm::default();
+        let mut waited = false;
         while !self.stopped.load(Ordering::Acquire) {
+            // A `MASTER` saves that it waits for slaves before one confirms a send, so that it still waits after a
+            // power cut.
+            let waits = self.ha.quorum().waits();
+            if !std::mem::replace(&mut waited, waits) && waits {
+                self.ha.save_needed().await;
+                continue;
+            }
             let now = self.now();
             self.link.on_tick(now, &self.ha)?;
             self.note_slave();

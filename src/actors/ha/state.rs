@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use futures::future::BoxFuture;
+
 use super::member::MemberState;
 use super::{HaOptions, LogSignal, Quorum, SlaveAuthentication};
 use crate::broker::role::Role;
@@ -71,7 +73,11 @@ struct Inner {
     /// Authenticates peers on the HA port. If unset, any peer may replicate, without TLS.
     authentication: OnceLock<Arc<SlaveAuthentication>>,
     member: OnceLock<MemberState>,
+    save_needed: OnceLock<SaveNeeded>,
 }
+
+/// Saves how many replicas the master's sends wait for.
+type SaveNeeded = Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 impl HaState {
     /// The state of a broker that just opened its store.
@@ -95,12 +101,25 @@ impl HaState {
             transfer: OnceLock::new(),
             authentication: OnceLock::new(),
             member: OnceLock::new(),
+            save_needed: OnceLock::new(),
         }))
     }
 
     /// Sets how the HA port authenticates slaves. Call it before replication starts.
     pub(crate) fn set_authentication(&self, authentication: Arc<SlaveAuthentication>) {
         self.0.authentication.get_or_init(|| authentication);
+    }
+
+    /// Sets how [`HaState::save_needed`] saves. Call it before the HA port admits slaves.
+    pub(crate) fn save_needed_with(&self, save: SaveNeeded) {
+        self.0.save_needed.get_or_init(|| save);
+    }
+
+    /// At a master without failover: saves how many replicas its sends wait for, unless that is already saved.
+    pub(super) async fn save_needed(&self) {
+        if let Some(save) = self.0.save_needed.get().filter(|_| self.member().is_none()) {
+            save().await;
+        }
     }
 
     pub(super) fn member_cell(&self) -> &OnceLock<MemberState> {

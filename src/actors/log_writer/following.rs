@@ -1,13 +1,13 @@
 //! The log writer in slave mode: it appends the master's bytes, and truncates a log that diverges.
 
-use ractor::{ActorProcessingErr, ActorRef};
+use ractor::ActorRef;
 use tokio::sync::oneshot;
 
 use super::{LogMessage, State};
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
-use crate::store::{FlushMode, LogWriter, ReplicateError, StoreError};
+use crate::store::{FlushMode, LogWriter, ReplicateError, Split, StoreError};
 
 /// A request to append bytes of the master's log.
 pub struct Replicate {
@@ -17,13 +17,15 @@ pub struct Replicate {
     pub bytes: PartBuffer,
     /// The master's confirmed position; `None` if it has sent none.
     pub confirmed: Option<PhysicalOffset>,
+    /// Where the log may end within a batch.
+    pub split: Split,
     /// Gets the outcome.
     pub reply: oneshot::Sender<Replicated>,
 }
 
 /// The result of a [`Replicate`] request.
 pub struct Replicated {
-    /// The request's buffer. After a success it holds only the incomplete last record, if any.
+    /// The request's buffer. After a success it holds only the incomplete last record or batch, if any.
     pub rest: PartBuffer,
     /// Whether all complete records were appended.
     pub result: Result<(), ReplicateError>,
@@ -54,15 +56,11 @@ pub(super) struct PendingLogChange {
 
 impl State {
     /// Appends the master's records, and adopts its confirmed position.
-    pub(super) async fn replicate(
-        &mut self,
-        myself: &ActorRef<LogMessage>,
-        part: Replicate,
-    ) -> Result<(), ActorProcessingErr> {
-        let Some(writer) = &mut self.writer else { return Ok(()) };
-        let Replicate { at, mut bytes, confirmed, reply } = part;
+    pub(super) async fn replicate(&mut self, myself: &ActorRef<LogMessage>, part: Replicate) {
+        let Some(writer) = &mut self.writer else { return };
+        let Replicate { at, mut bytes, confirmed, split, reply } = part;
         let before = writer.end();
-        let result = match writer.append_replicated(at, bytes.bytes()).await {
+        let result = match writer.append_split(at, bytes.bytes(), split).await {
             Ok(done) => {
                 bytes.drop_front(done);
                 Ok(())
@@ -76,7 +74,7 @@ impl State {
         }
         self.must_sync |= self.flush == FlushMode::Sync && writer.end() > before;
         let _ = reply.send(Replicated { rest: bytes, result });
-        self.after_write(myself)
+        self.after_write(myself);
     }
 
     pub(super) fn number_on(&mut self, expired: &ExpiredQueues) {
@@ -102,7 +100,9 @@ impl State {
         if following {
             self.waiting.finish();
         } else {
-            self.pending_log_change = None;
+            if self.pending_log_change.take().is_some() {
+                self.request_sync();
+            }
             self.replicated();
         }
     }
@@ -120,5 +120,7 @@ impl State {
             Change::TakeDamaged { at, bytes } => writer.take_damaged(at, &bytes).await,
         };
         let _ = reply.send(result);
+        // Appends got no fsync while the change waited.
+        self.request_sync();
     }
 }

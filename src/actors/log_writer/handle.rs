@@ -15,7 +15,7 @@ use crate::env::{spawn_actor, Canaries, Env, Point};
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
-use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal, StoreError};
+use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal, Split, StoreError};
 
 /// A batch that waits to be written.
 pub(super) struct PendingBatch {
@@ -148,9 +148,10 @@ impl LogWriterHandle {
         at: PhysicalOffset,
         bytes: PartBuffer,
         confirmed: Option<PhysicalOffset>,
+        split: Split,
     ) -> Option<Replicated> {
         let (reply, replicated) = oneshot::channel();
-        self.actor.cast(LogMessage::Replicate(Replicate { at, bytes, confirmed, reply })).ok()?;
+        self.actor.cast(LogMessage::Replicate(Replicate { at, bytes, confirmed, split, reply })).ok()?;
         replicated.await.ok()
     }
 
@@ -192,7 +193,7 @@ impl LogWriterHandle {
     pub async fn stop_following(&self) {
         self.set_following(false);
         // An empty request serves as a barrier: the mailbox is FIFO, so its refusal comes after the switch.
-        let _ = self.replicate(PhysicalOffset(0), PartBuffer::default(), None).await;
+        let _ = self.replicate(PhysicalOffset(0), PartBuffer::default(), None, Split::Nowhere).await;
     }
 
     /// Flushes everything and marks the store as cleanly closed. No append succeeds afterwards.

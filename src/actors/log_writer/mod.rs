@@ -2,9 +2,8 @@
 //!
 //! 1. Sessions add their batches to a pending queue beside the mailbox. Only the first batch sends a `Write`, so one
 //!    message serves all batches that arrive before the actor handles it.
-//! 2. `Write` appends the batches. Under SYNC_FLUSH the actor then sends itself a `Commit`.
-//! 3. `Commit` starts an fsync in a separate task. The mailbox is FIFO, so that fsync covers every earlier `Write`.
-//!    Batches that are appended while it runs share the next one. This gives group commit without a timer.
+//! 2. `Write` appends the batches. Under SYNC_FLUSH it then requests an fsync from the [`SyncThread`].
+//! 3. Batches that are appended while an fsync runs share the next one. This gives group commit without a timer.
 //! 4. A batch gets its reply once it is as durable as the settings require: after `Synced` under SYNC_FLUSH, and after
 //!    `Replicated` if sends wait for slaves. If it needs neither, it gets the reply in step 2.
 //!
@@ -17,6 +16,7 @@ mod handle;
 mod quorum;
 mod reply;
 mod signal;
+mod sync_thread;
 mod timing;
 mod waiting;
 
@@ -30,7 +30,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use crate::env::{spawn, BuggifySite, Canary, Env, Millis};
 use crate::proto::body::ExpiredQueues;
-use crate::proto::message::{lite, patch_offsets};
+use crate::proto::message::{lite, patch_offsets, seal};
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
     SyncDone,
@@ -45,6 +45,7 @@ pub use quorum::{Quorum, QuorumLimits};
 use reply::Reply;
 pub use reply::{Appended, Durability, Inbox, Ticket};
 pub use signal::{DispatchSignal, LogSignal};
+use sync_thread::SyncThread;
 use timing::Timing;
 use waiting::Waiting;
 
@@ -52,8 +53,6 @@ use waiting::Waiting;
 pub enum LogMessage {
     /// Appends all batches in the pending queue.
     Write,
-    /// Starts an fsync of everything appended so far (group commit), unless one is running.
-    Commit,
     /// An fsync has finished.
     Synced {
         /// The position that the fsync covered, and its result.
@@ -145,7 +144,7 @@ struct State {
     writing: Vec<PendingBatch>,
     /// A reused buffer in which several batches are joined for one write.
     joined: AppendBatch,
-    /// Whether records were appended under SYNC_FLUSH for which no fsync is requested yet.
+    /// Whether records were appended that need an fsync, and none is requested yet.
     must_sync: bool,
     waiting: Waiting,
     quorum: Quorum,
@@ -153,7 +152,7 @@ struct State {
     signal: LogSignal,
     /// A change such as a truncation. No new fsync or background job starts while it waits.
     pending_log_change: Option<PendingLogChange>,
-    commit_queued: bool,
+    sync_thread: SyncThread,
     /// The time of the scheduled `Deadline`. One with another time is stale, and is ignored.
     deadline: Option<Millis>,
     upkeep_armed: bool,
@@ -183,6 +182,7 @@ impl Actor for LogWriterActor {
         quorum.set_writer(myself.clone());
         // Prepare the first segment before the first send arrives.
         myself.cast(LogMessage::Maintain)?;
+        let sync_thread = SyncThread::start(&env, Arc::clone(&timing), myself);
         Ok(State {
             env,
             writer: Some(writer),
@@ -197,7 +197,7 @@ impl Actor for LogWriterActor {
             quorum,
             signal,
             pending_log_change: None,
-            commit_queued: false,
+            sync_thread,
             deadline: None,
             upkeep_armed: true,
             jobs: 0,
@@ -212,16 +212,12 @@ impl Actor for LogWriterActor {
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            LogMessage::Write => state.write(&myself).await?,
-            LogMessage::Commit => {
-                state.commit_queued = false;
-                state.start_sync(&myself);
-            }
+            LogMessage::Write => state.write(&myself).await,
             LogMessage::Synced { done } => state.synced(&myself, done),
             LogMessage::Replicated => state.replicated(),
             LogMessage::Deadline(at) if state.deadline == Some(at) => state.deadline(&myself),
             LogMessage::Deadline(_) => {}
-            LogMessage::Replicate(part) => state.replicate(&myself, part).await?,
+            LogMessage::Replicate(part) => state.replicate(&myself, part).await,
             // Only a slave's log may be truncated. At a master the request is refused by dropping its reply.
             LogMessage::Operate { change, reply } if state.is_following() => {
                 state.pending_log_change = Some(PendingLogChange { change, reply });
@@ -261,7 +257,7 @@ impl Actor for LogWriterActor {
 
 impl State {
     /// Appends all batches in the pending queue.
-    async fn write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
+    async fn write(&mut self, myself: &ActorRef<LogMessage>) {
         let mut writing = std::mem::take(&mut self.writing);
         std::mem::swap(&mut writing, &mut *lock(&self.pending));
         if let Some(refusal) = self.quorum.refusal() {
@@ -297,7 +293,7 @@ impl State {
         }
         drop(rest);
         self.writing = writing;
-        self.after_write(myself)?;
+        self.after_write(myself);
         if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
             // Let the session send its response first. Then use the idle time to prepare pages for the next appends.
             self.env.clock.yield_now().await;
@@ -305,7 +301,6 @@ impl State {
                 writer.make_pages_ahead();
             }
         }
-        Ok(())
     }
 
     /// Appends one batch without joining it with others.
@@ -337,7 +332,7 @@ impl State {
         let Some(writer) = &self.writer else { return };
         let end = writer.end();
         let stored = appended.results.iter().any(Result::is_ok);
-        self.must_sync |= self.flush == FlushMode::Sync && stored;
+        self.must_sync |= self.needs_sync(&appended.batch) && stored;
         if stored && wait {
             self.wait_or_reply(myself, end, appended, reply);
         } else {
@@ -346,19 +341,12 @@ impl State {
     }
 
     /// After an append: requests the fsync, wakes the indexer and replication, and starts background jobs that are due.
-    fn after_write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
+    fn after_write(&mut self, myself: &ActorRef<LogMessage>) {
+        if std::mem::take(&mut self.must_sync) || self.writer.as_ref().is_some_and(LogWriter::wants_sync) {
+            self.request_sync();
+        }
         if self.quorum.is_alone() {
             self.replicated();
-        }
-        let must_sync = std::mem::take(&mut self.must_sync);
-        let at_once = must_sync && self.env.buggify(BuggifySite::ShortBatch);
-        if at_once || self.writer.as_ref().is_some_and(LogWriter::wants_sync) {
-            self.start_sync(myself);
-        } else if must_sync && !std::mem::replace(&mut self.commit_queued, true) {
-            match self.env.buggify(BuggifySite::LateFlush) {
-                true => drop(myself.send_after(Duration::from_millis(5), || LogMessage::Commit)),
-                false => myself.cast(LogMessage::Commit)?,
-            }
         }
         if self.flush == FlushMode::Async {
             self.dispatch.notify();
@@ -367,25 +355,15 @@ impl State {
         if self.writer.as_ref().is_some_and(LogWriter::wants_upkeep) || self.env.buggify(BuggifySite::EarlyUpkeep) {
             self.start_jobs(myself);
         }
-        Ok(())
     }
 
-    /// Starts an fsync unless one is running. Under SYNC_FLUSH, the end of that one starts the next.
-    fn start_sync(&mut self, myself: &ActorRef<LogMessage>) {
+    /// Requests an fsync of everything appended so far.
+    fn request_sync(&mut self) {
         if self.pending_log_change.is_some() {
             return;
         }
         if let Some(sync) = self.writer.as_mut().and_then(LogWriter::start_sync) {
-            let myself = myself.clone();
-            let clock = Arc::clone(&self.env.clock);
-            let timing = Arc::clone(&self.timing);
-            spawn(async move {
-                let begun = clock.monotonic();
-                let done = sync.await;
-                timing.syncs.record(clock.monotonic().saturating_sub(begun), 1);
-                // The cast fails only if the writer has stopped.
-                let _ = myself.cast(LogMessage::Synced { done });
-            });
+            self.sync_thread.request(sync);
         }
     }
 
@@ -397,11 +375,6 @@ impl State {
                 self.signal.notify();
                 self.waiting.on_flushed(flushed, self.quorum_position());
                 self.arm_deadline(myself);
-                // Start the next fsync even if no send waits here: a slave's acknowledgements and consumers depend on
-                // it too.
-                if self.flush == FlushMode::Sync {
-                    self.start_sync(myself);
-                }
             }
             Err(error) => {
                 tracing::error!(%error, "an fsync failed: the store takes no more writes until the broker is restarted");
@@ -413,7 +386,7 @@ impl State {
     fn maintain(&mut self, myself: &ActorRef<LogMessage>) {
         self.start_jobs(myself);
         if self.flush == FlushMode::Sync || !self.env.canary(Canary::NeverSynced) {
-            self.start_sync(myself);
+            self.request_sync();
         }
     }
 
@@ -480,7 +453,7 @@ fn join(joined: &mut AppendBatch, batch: &AppendBatch) {
     }));
 }
 
-/// Gives the records of `batch` the offsets and store times that the writer put into their joined copies. `written`
+/// Gives the records of `batch` the offsets, store times and seals that the writer put into their joined copies. `written`
 /// begins with those copies.
 fn patch_as_written(batch: &mut AppendBatch, results: &[AppendResult], written: &[u8]) {
     for (item, result) in batch.items.iter().zip(results) {
@@ -488,9 +461,9 @@ fn patch_as_written(batch: &mut AppendBatch, results: &[AppendResult], written: 
         let range = item.start..item.start + item.len;
         let record = &mut batch.bytes[range.clone()];
         patch_offsets(record, stored.queue_offset, stored.physical, stored.store_time);
-        if lite::is_marked(record) {
-            lite::copy_numbers(&written[range], record);
-        }
+        // The seal ends a record, unless that has lite numbers too.
+        let from = if lite::is_marked(record) { 0 } else { item.len - seal::SIZE };
+        record[from..].copy_from_slice(&written[range][from..]);
     }
 }
 

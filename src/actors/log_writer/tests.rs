@@ -4,6 +4,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::env::real;
+use crate::ha::replicas::Needed;
 use crate::proto::message::{encode_record, NewRecord};
 use crate::store::{open, Opened, Refusal, Store, StoreOptions, TagsCode};
 
@@ -47,7 +48,8 @@ impl Fixture {
             slave_timeout: minute,
             flush_interval: minute,
         };
-        let quorum = Quorum::new(&env, Arc::clone(&store), 1, QuorumLimits { gap_max: 4096, in_sync_min: 1 });
+        let quorum =
+            Quorum::new(&env, Arc::clone(&store), Needed::Now(1), QuorumLimits { gap_max: 4096, in_sync_min: 1 });
         let signals = (quorum, LogSignal::default());
         let dispatch = DispatchSignal::new(Arc::default(), || {});
         let supervisor = crate::env::spawn_actor(Supervisor, (), None).await.unwrap();

@@ -9,7 +9,7 @@ use super::reply::{Appended, Durability, Reply};
 use super::{LogMessage, State};
 use crate::env::{Canary, Millis};
 use crate::proto::PhysicalOffset;
-use crate::store::FlushMode;
+use crate::store::{AppendBatch, FlushMode};
 
 /// An appended batch whose reply is held back.
 struct Batch {
@@ -111,6 +111,11 @@ impl Batch {
 }
 
 impl State {
+    /// Whether the reply to a batch waits for its fsync.
+    pub(super) fn needs_sync(&self, batch: &AppendBatch) -> bool {
+        self.flush == FlushMode::Sync || batch.needs_sync && !self.env.canary(Canary::RetryUnsynced)
+    }
+
     /// Replies to a batch that was appended up to `end`, or queues it for the fsync and the slaves that it needs.
     pub(super) fn wait_or_reply(
         &mut self,
@@ -133,7 +138,7 @@ impl State {
         if is_synced {
             self.waiting.synced(batch);
             self.waiting.on_replicated(self.quorum_position());
-        } else if self.flush == FlushMode::Async || self.env.canary(Canary::AcknowledgeBeforeSync) {
+        } else if !self.needs_sync(&batch.appended.batch) || self.env.canary(Canary::AcknowledgeBeforeSync) {
             self.waiting.synced(batch);
         } else {
             crate::sometimes!(

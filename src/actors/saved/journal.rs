@@ -59,7 +59,7 @@ pub(crate) trait Journaled {
 
 /// The journal of changes beside a [`Saved`] config file.
 pub(super) struct Journal {
-    file: ConfigJournal,
+    pub file: ConfigJournal,
     /// The number of the table's changes that are on disk.
     saved: u64,
     /// The calls of [`Saved::on_tick`] since the journal's first change.
@@ -134,9 +134,6 @@ impl Saved {
         if let Some(journal) = &mut self.journal {
             journal.saved = count;
             journal.ticks = 0;
-            if !journal.file.is_empty() {
-                journal.file.forget();
-            }
         }
         Ok(())
     }
@@ -144,6 +141,11 @@ impl Saved {
     /// The number of the table's changes that are on disk.
     pub(crate) fn saved_changes(&self) -> u64 {
         self.journal.as_ref().map_or(0, |journal| journal.saved)
+    }
+
+    /// Whether the journal has changes that the file lacks.
+    pub(crate) fn has_journal(&self) -> bool {
+        self.journal.as_ref().is_some_and(|journal| !journal.file.is_empty())
     }
 
     /// Called every few seconds. Returns whether the journal is old enough to be merged into the file.
@@ -159,10 +161,12 @@ impl Saved {
         let table_len = table.entry_count() as u64 * JOURNAL_LEN_OF_ENTRY;
         let journal = self.journal.as_ref().filter(|journal| journal.file.len() < journal.len_min.max(table_len))?;
         let follows = self.content().filter(|_| table.entry_count() >= journal.entries_min)?;
+        // Count first: the table of offsets may change between two calls.
+        let count = table.change_count();
         let mut changes = table.encode_changes(journal.saved)?;
         changes.push((VERSION.to_owned(), Some(to_vec(&table.data_version()))));
         let added: usize = changes.iter().map(|(name, entry)| name.len() + entry.as_ref().map_or(0, Vec::len)).sum();
-        (journal.file.len() + added as u64 <= JOURNAL_LEN_MAX / 2).then(|| (follows, changes, table.change_count()))
+        (journal.file.len() + added as u64 <= JOURNAL_LEN_MAX / 2).then_some((follows, changes, count))
     }
 }
 
@@ -273,6 +277,23 @@ mod tests {
         save(&mut file, &table);
         let names = open(&root).1.borrow().snapshot().topic_config_table;
         assert!(names.contains_key("New") && !names.contains_key("Old"));
+    }
+
+    /// A table of offsets can return to an earlier content, to which its journal would apply again.
+    #[test]
+    fn a_rewrite_with_the_same_content_ends_the_changes() {
+        let root = TempDir::new().unwrap();
+        let (mut file, table) = open(&root);
+        save(&mut file, &table);
+        let before = table.borrow().snapshot();
+        make(&table, "Undone", 4);
+        save(&mut file, &table);
+        let journal = real::env().disk.open(&root.path().join("config/topics.json.changes"), OpenMode::Read).unwrap();
+        let content = file.content();
+        block_on(file.save(&before)).unwrap();
+        assert_eq!(file.content(), content);
+        assert_eq!(journal.len().unwrap(), 0, "a power cut may undo the removal");
+        assert!(!open(&root).1.borrow().snapshot().topic_config_table.contains_key("Undone"));
     }
 
     /// A crash between the two renames of a save leaves only the backup. The journal must still apply to it.

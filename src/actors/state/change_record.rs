@@ -147,7 +147,7 @@ fn encode(change: &RecordedChange, bytes_max: usize) -> Vec<u8> {
 }
 
 fn decode(bytes: &[u8]) -> Option<RecordedChange> {
-    match parse(bytes, BodyCrc::Verify) {
+    match parse(bytes, BodyCrc::VerifyRecord) {
         Ok(Parsed::Record(record)) => serde_json::from_slice(record.body()).ok(),
         _ => None,
     }

@@ -71,7 +71,7 @@ impl Log {
     pub(crate) async fn put_one(&self, point: Point, batch: AppendBatch) -> Result<InLog, BrokerError> {
         let _permit = SessionFlow::new(usize::MAX, self.node.flow.clone()).acquire(batch.bytes.len())?;
         let failed =
-            |what: &str| BrokerError::StoreFailed { what: format!("{what}: the message may or may not be stored") };
+            |what: &str| BrokerError::OutcomeUnknown { what: format!("{what}: the message may or may not be stored") };
         let appended = self.writer.append_at(point, batch).await.map_err(|_| failed("the log writer has stopped"))?;
         let stored = appended.results.into_iter().next().ok_or_else(|| failed("the log writer gave no result"))?;
         let stored = stored.map_err(|error| store_failure(&error))?;

@@ -29,16 +29,20 @@ impl KnownGroup {
         self.group.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Applies `change` in memory at once, then saves the group if the file differs. Returns whether the group has
-    /// changed. A failed save is logged, and retried by the next call.
+    /// Applies `change` in memory at once, then saves the group. Returns whether the group has changed.
     pub async fn change(&self, change: impl FnOnce(&mut ReplicaGroup)) -> bool {
         let before = self.get();
         change(&mut self.group.lock().unwrap_or_else(PoisonError::into_inner));
+        self.save().await;
+        self.get() != before
+    }
+
+    /// Saves the group if the file differs. A failure is logged, and the next call tries again.
+    pub(crate) async fn save(&self) {
         let (file, saved) = &mut *self.file.lock().await;
         let group = self.get();
         if group != *saved && file.save(&group).await.is_ok() {
-            saved.clone_from(&group);
+            *saved = group;
         }
-        group != before
     }
 }

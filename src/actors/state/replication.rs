@@ -32,14 +32,30 @@ impl Replication {
         ha.track(node.role.clone());
         let group = Arc::new(group);
         let named_master = Arc::new(AtomicI64::new(i64::MIN));
-        Arc::new(Replication {
+        let replication = Arc::new(Replication {
             ha,
             replica,
             group,
             metadata_changed: Default::default(),
             named_master,
             has_copied_tables: Default::default(),
-        })
+        });
+        let weak = Arc::downgrade(&replication);
+        replication.ha.save_needed_with(Box::new(move || {
+            let replication = weak.upgrade();
+            Box::pin(async move {
+                if let Some(replication) = replication {
+                    replication.save_needed().await;
+                }
+            })
+        }));
+        replication
+    }
+
+    /// Saves how many replicas the master's sends wait for. A `MASTER` reads that number at its next start, and a
+    /// promoted slave inherits it.
+    pub(crate) async fn save_needed(&self) {
+        self.change_group(|group| group.set_needed(self.ha.quorum().rule())).await;
     }
 
     /// Changes and saves a master's replica group, and notifies its slaves if that made a difference.

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use super::lite_losses::LostBelow;
 use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles};
 use crate::broker::admin::last_hour::LastHour;
-use crate::broker::admin::recent::{RecentCounts, HOUR_MS};
 use crate::broker::clients::Clients;
 use crate::broker::delay::DelayScheduler;
 use crate::broker::directory::Directory;
@@ -55,7 +54,6 @@ pub(crate) struct Tables {
     /// Counts offset resets and deletions, which slaves must copy at once. See [`TableMarks::resets`].
     resets: AtomicU64,
     pub(super) lost_below: Mutex<LostBelow>,
-    unconfirmed_sends: Mutex<RecentCounts>,
     /// The samples for the console's charts.
     pub(super) last_hour: Mutex<LastHour>,
     pub(super) node: Arc<Node>,
@@ -88,7 +86,6 @@ impl Tables {
             has_unconfirmed_topics,
             resets: AtomicU64::new(0),
             lost_below: Mutex::default(),
-            unconfirmed_sends: Mutex::new(RecentCounts::new(HOUR_MS)),
             last_hour: Mutex::default(),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
@@ -296,11 +293,6 @@ impl Tables {
         self.offsets().on_scan(self.node.now(), wall);
         effects.dedup();
         self.submit(effects);
-    }
-
-    /// The sends that were acknowledged before their fsync or replication, by producer group.
-    pub(crate) fn unconfirmed_sends(&self) -> MutexGuard<'_, RecentCounts> {
-        lock(&self.unconfirmed_sends)
     }
 
     /// Whether this queue was created so recently that its topic config may not be saved on this disk, or at a member

@@ -25,6 +25,7 @@ mod standbys;
 #[cfg(test)]
 mod tests;
 mod unfinished;
+mod unsynced;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +34,7 @@ use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join, join3, join4, join_all};
+use futures::future::{join, join4, join_all};
 
 pub(super) use self::differences::differing_users;
 use self::findings::Finding;
@@ -172,10 +173,11 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let Surveyed { survey, asked, .. } = surveyed;
     let clocks = clock_rows(&survey.all, asked);
     let known = if responding.is_empty() { None } else { Some(cluster.admin.known_groups().await) };
-    let ((mut reach, differences, reports), (unrouted, mut services, statuses, read_only)) = join(
-        join3(
+    let ((mut reach, differences, unsynced, reports), (unrouted, mut services, statuses, read_only)) = join(
+        join4(
             Reach::ask(cluster, &responding, survey.controllers.as_ref()),
             Box::pin(differences::find(cluster, &survey.all)),
+            Box::pin(unsynced::find(cluster, &survey.all)),
             Box::pin(Reports::ask(cluster, &survey.all)),
         ),
         join4(
@@ -235,6 +237,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
         rows.extend(standbys::of_cluster(known));
     }
     rows.extend(moves::find(cluster, &responding, &survey.all).await);
+    rows.extend(unsynced);
     rows.extend(differences);
     rows.extend(unfinished::find(cluster, &responding).await);
     rows.extend(kv::find(cluster, &responding).await);

@@ -137,7 +137,9 @@ async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mu
 /// Tells the operator how many replicas the new master's sends wait for.
 async fn note_promise(cluster: &Cluster, address: &str) {
     match cluster.admin.replication(address).await.ok().and_then(|state| state.nodes_needed) {
-        Some(1) => note!(cluster, "it is an ASYNC_MASTER: sends wait for no slave"),
+        Some(1) => {
+            note!(cluster, "its sends wait for no slave; with the default role, they will once one has caught up")
+        }
         Some(nodes) => {
             note!(
                 cluster,

@@ -8,19 +8,23 @@ use std::ops::Range as Offsets;
 
 use anyhow::{Context, Result};
 use clap::ValueEnum;
+use futures::future::join_all;
 use rangemap::{RangeMap, RangeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
 use crate::admin::unfinished::Progress;
-use crate::admin::Cluster;
+use crate::admin::{Cluster, Failure};
 use crate::client::{Error, MessageQueue, Received};
 use crate::proto::message::names::marks_topic;
 use crate::proto::message::system::TOOLS_GROUP;
+use crate::proto::remoting::response;
 
 /// Ranges in one mark, which keeps it far below any `maxMessageSize`.
 const RANGES_MAX: usize = 1024;
+/// The most marks that are stored at once, and so share an fsync.
+const MARKS_IN_FLIGHT: usize = 32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
@@ -143,13 +147,21 @@ impl<'a> Marker<'a> {
 
     /// Saves the collected marks. Those that fail to save are kept for the next call.
     pub async fn save(&mut self, progress: &Progress) -> Result<()> {
-        while let Some((queue, letters)) = self.unsaved.first_key_value() {
-            let offsets: Vec<_> = letters.iter().map(|offsets| (offsets.start, offsets.end)).collect();
-            for part in offsets.chunks(RANGES_MAX) {
-                self.store(queue, part.to_vec()).await?;
+        let mut marks = Vec::new();
+        for (queue, letters) in &self.unsaved {
+            let offsets = Vec::from_iter(letters.iter().map(|offsets| (offsets.start, offsets.end)));
+            marks.extend(offsets.chunks(RANGES_MAX).map(|part| (queue.clone(), part.to_vec())));
+        }
+        for round in marks.chunks(MARKS_IN_FLIGHT) {
+            let stores = Vec::from_iter(round.iter().map(|(queue, offsets)| self.store(queue, offsets.clone())));
+            let results = join_all(stores).await;
+            for ((queue, offsets), _) in round.iter().zip(&results).filter(|(_, stored)| stored.is_ok()) {
                 progress.step_done();
+                if let Some(letters) = self.unsaved.get_mut(queue) {
+                    offsets.iter().for_each(|(from, to)| letters.remove(*from..*to));
+                }
             }
-            self.unsaved.pop_first();
+            results.into_iter().collect::<Result<()>>()?;
         }
         Ok(())
     }
@@ -157,6 +169,12 @@ impl<'a> Marker<'a> {
     async fn store(&self, queue: &MessageQueue, offsets: Vec<(i64, i64)>) -> Result<()> {
         let body = serde_json::to_vec(&StateChange { queue: queue.queue_id, state: self.state, offsets })?;
         let stored = self.cluster.admin.append_beside(queue, &self.topic, body).await;
+        let stored = stored.map_err(|error| match error.code() {
+            Some(response::FLUSH_DISK_TIMEOUT | response::FLUSH_SLAVE_TIMEOUT | response::SLAVE_NOT_AVAILABLE) => {
+                anyhow::Error::from(Failure::unreachable(error.to_string()))
+            }
+            _ => anyhow::Error::from(error),
+        });
         stored.with_context(|| {
             format!("cannot store the state of dead letters in {} at {}", self.topic, queue.broker_name)
         })

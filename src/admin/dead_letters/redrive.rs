@@ -12,7 +12,7 @@ use super::scan::Letters;
 use super::{choose, Selection};
 use crate::admin::messages::bodies::{unpacked, BodyArg};
 use crate::admin::messages::records::Message;
-use crate::admin::messages::redelivery::{Redelivery, StoredAt};
+use crate::admin::messages::redelivery::{Redelivery, Round, StoredAt};
 use crate::admin::text::{count, flag, option, words};
 use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
@@ -164,46 +164,43 @@ struct Redrive {
 impl Redrive {
     async fn apply(self) -> Result<Option<Partial<Redriven>>> {
         let Redrive { cluster, args, letters, found, to, mut origins } = self;
-        let mut marker = Marker::new(&cluster, &args.selection.group, State::Redriven);
+        let marker = Marker::new(&cluster, &args.selection.group, State::Redriven);
         for dead in letters.queues.iter().filter(|dead| dead.offsets(args.states()).next().is_some()) {
             // If the letters cannot be recorded as redriven, each attempt would send the same letters again.
             marker.probe(&dead.queue).await.context("nothing was sent, because the progress could not be saved")?;
         }
-        let mut sender = Redelivery::start(&cluster, &args.selection.group)?;
-        let mut sent = 0;
+        let sender = Redelivery::start(&cluster, &args.selection.group)?;
+        let mut run = Run { cluster: &cluster, sender, marker, sent: 0, marked_at: cluster.env.clock.monotonic() };
+        let mut taken = 0;
         let mut left = 0;
-        let mut marked = cluster.env.clock.monotonic();
         let send_all = async |progress: &Progress| {
             let take = async |message, _| {
                 let message = unpacked(&cluster, message)?;
+                taken += 1;
                 if let Some(error) = &message.body_error {
                     note!(cluster, "warning: skipped {}: {error}", message.message_id());
                     left += 1;
-                } else {
-                    origins.add(&cluster, &args, &message.topic);
-                    let copied = match &args.to_topic {
-                        Some(topic) => sender.send_to_topic(&message, topic).await,
-                        None if args.to_own_topic => sender.send_to_topic(&message, &message.topic).await,
-                        None => sender.send_to_group(&message, StoredAt::AnyBroker).await,
-                    };
-                    copied.with_context(|| format!("at {}", message.message_id()))?;
-                    sent += 1;
-                    progress.step_done();
-                    marker.add(&message);
+                    return Ok(taken < found);
                 }
-                if cluster.env.clock.monotonic() >= marked + MARK_EVERY {
-                    // A save can fail during an election. The final save reports a failure that persists.
-                    let _ = marker.save(progress).await;
-                    marked = cluster.env.clock.monotonic();
+                origins.add(&cluster, &args, &message.topic);
+                match args.to_topic.clone().or_else(|| args.to_own_topic.then(|| message.topic.to_string())) {
+                    Some(topic) => run.sender.add_for_topic(message, &topic).await,
+                    None => run.sender.add_for_group(message, StoredAt::AnyBroker).await,
                 }
-                Ok(sent + left < found)
+                if run.sender.is_full() {
+                    run.send_round(progress).await?;
+                }
+                Ok(taken < found)
             };
             let scanned = letters.scan(&cluster, (args.states(), None), take).await;
-            let saved = marker.save(progress).await;
-            saved.with_context(|| format!("{sent} dead letters were sent, but not marked as redriven"))?;
-            scanned.with_context(|| format!("{sent} of {found} dead letters were sent to {to}"))
+            let scanned = run.send_round(progress).await.and(scanned);
+            let saved = run.marker.save(progress).await;
+            saved.with_context(|| format!("{} dead letters were sent, but not marked as redriven", run.sent))?;
+            scanned.with_context(|| format!("{} of {found} dead letters were sent to {to}", run.sent))
         };
-        let outcome = cluster.with_note(args.note(&letters, cluster.now(), found), send_all).await.and_then(|_| {
+        let outcome = cluster.with_note(args.note(&letters, cluster.now(), found), send_all).await;
+        let sent = run.sent;
+        let outcome = outcome.and_then(|_| {
             let done = format!("sent {} to {to}", count(sent as i64, "dead letter"));
             anyhow::ensure!(left == 0, "{done}, and skipped {left} whose body cannot be decompressed");
             cluster.closing_note(done);
@@ -214,5 +211,35 @@ impl Redrive {
             Ok(())
         });
         Ok(Some(Partial { data: Redriven { redriven: sent, to }, outcome }))
+    }
+}
+
+/// A redrive that is under way.
+struct Run<'a> {
+    cluster: &'a Cluster,
+    sender: Redelivery<'a>,
+    marker: Marker<'a>,
+    /// The number of confirmed copies.
+    sent: usize,
+    /// When the marks were last saved, in monotonic time.
+    marked_at: Duration,
+}
+
+impl Run<'_> {
+    /// Sends the collected copies, and marks the letters whose copies are confirmed.
+    async fn send_round(&mut self, progress: &Progress) -> Result<()> {
+        let Round { confirmed, failure } = self.sender.send().await;
+        for letter in &confirmed {
+            self.sent += 1;
+            progress.step_done();
+            self.marker.add(letter);
+        }
+        let clock = &self.cluster.env.clock;
+        if failure.is_none() && clock.monotonic() >= self.marked_at + MARK_EVERY {
+            // A save can fail during an election. The final save reports a failure that persists.
+            let _ = self.marker.save(progress).await;
+            self.marked_at = clock.monotonic();
+        }
+        failure.map_or(Ok(()), Err)
     }
 }

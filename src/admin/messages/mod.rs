@@ -12,6 +12,7 @@ pub mod read;
 pub mod records;
 pub(super) mod redelivery;
 pub mod resend;
+mod rounds;
 pub mod saved;
 pub mod search;
 pub mod send;

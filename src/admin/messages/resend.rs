@@ -8,11 +8,12 @@ use clap::Args;
 
 use super::bodies::BodyArg;
 use super::list::MessageList;
+use super::send::SentMessage;
 use super::{look_up, records};
 use crate::admin::text::words;
 use crate::admin::topics::order;
 use crate::admin::{groups, note, record, Cluster, Failure, Plan};
-use crate::client::{Message, MessageQueue, Producer, Received, SendError, Sent};
+use crate::client::{Message, Producer, Received, SendError, Sent};
 use crate::proto::body::client::ConsumeResult;
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
@@ -143,34 +144,52 @@ pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<re
     }
     Ok(Plan::new(format!("send a copy of the message to topic {topic}"), changes, async move {
         let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;
-        let sent = CopySender::default().send(&cluster, &producer, copy_of(&message, &topic), &message).await?;
-        let MessageQueue { topic, broker_name: broker, queue_id: queue } = sent.queue.clone();
-        Ok(Some(Resent { topic, broker, queue, offset: sent.offset, id: sent.message_id }))
+        let placement = Placements::default().of(&cluster, &topic, &message).await;
+        let sent = placement.send(&producer, copy_of(&message, &topic)).await?;
+        let sent = SentMessage::from(sent);
+        sent.check_durability()?;
+        let SentMessage { topic, broker, queue, offset, id, .. } = sent;
+        Ok(Some(Resent { topic, broker, queue, offset, id }))
     }))
+}
+
+/// What chooses the queue of a copy.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Placement {
+    Any,
+    /// The hash of its lite topic or message group.
+    Group(i32),
+    /// Its first key, in an ordered topic.
+    Key(String),
+}
+
+impl Placement {
+    pub(super) async fn send(&self, producer: &Producer, copy: Message) -> Result<Sent, SendError> {
+        match self {
+            Placement::Any => producer.send(copy).await,
+            Placement::Group(hash) => producer.send_with(copy, |queues, _| queue_of_group(*hash, queues.len())).await,
+            Placement::Key(key) => producer.send_ordered(copy, key).await,
+        }
+    }
 }
 
 /// Chooses the queues of copies as `metaq send` does: by lite topic, by message group, or in an ordered topic by the first key.
 #[derive(Default)]
-pub(in crate::admin) struct CopySender {
+pub(super) struct Placements {
     /// Caches whether each topic is ordered.
     is_ordered: BTreeMap<String, bool>,
 }
 
-impl CopySender {
-    pub(in crate::admin) async fn send(
-        &mut self,
-        cluster: &Cluster,
-        producer: &Producer,
-        copy: Message,
-        original: &Received,
-    ) -> Result<Sent, SendError> {
+impl Placements {
+    /// The placement of a copy of `original` in `topic`.
+    pub(super) async fn of(&mut self, cluster: &Cluster, topic: &str, original: &Received) -> Placement {
         let property = |name| original.property(name).filter(|value| !value.is_empty());
         if let Some(hash) = property(LITE_TOPIC).or(property(SHARDING_KEY)).map(java_hash) {
-            return producer.send_with(copy, |queues, _| queue_of_group(hash, queues.len())).await;
+            return Placement::Group(hash);
         }
         match property(KEYS).and_then(|keys| keys.split(' ').find(|key| !key.is_empty())) {
-            Some(key) if self.is_ordered(cluster, copy.topic()).await => producer.send_ordered(copy, key).await,
-            _ => producer.send(copy).await,
+            Some(key) if self.is_ordered(cluster, topic).await => Placement::Key(key.to_owned()),
+            _ => Placement::Any,
         }
     }
 

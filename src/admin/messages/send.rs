@@ -9,11 +9,12 @@ use tokio::sync::Mutex;
 
 use super::delay;
 use super::range::named;
+use super::rounds::Rounds;
 use super::saved::Content;
 use crate::admin::text::{duration_of, time_meant_by, words, When, TIME_DIGITS_MIN};
 use crate::admin::topics::order;
 use crate::admin::{note, record, Cluster, Failure};
-use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError};
+use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError, Sent};
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
 use crate::proto::message::properties::LITE_TOPIC;
@@ -45,7 +46,7 @@ pub struct SendMessages {
     #[arg(short = 'p', long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
     /// Delay delivery by a duration (`10s`, `5m`, `36h`) or a delay level number. A duration equal to a broker's level
-    /// is sent as that level, which a broker crash can deliver twice. Any other duration, and `--at`, is delivered once
+    /// is sent as that level
     #[arg(long, value_name = "DELAY")]
     pub delay: Option<String>,
     /// Deliver at a time: `18:30`, `tomorrow 09:00`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
@@ -98,22 +99,49 @@ record! {
     durability: &'static str, "";
 }
 
-/// Sends the messages in `all` one after the other, with the options of `args`. The bodies in `args` are ignored.
+impl From<Sent> for SentMessage {
+    fn from(sent: Sent) -> SentMessage {
+        SentMessage {
+            topic: sent.queue.topic,
+            broker: sent.queue.broker_name,
+            queue: sent.queue.queue_id,
+            offset: sent.offset,
+            id: sent.message_id,
+            offset_id: sent.offset_message_id,
+            recall_handle: sent.recall_handle,
+            durability: durability(sent.durability),
+        }
+    }
+}
+
+impl SentMessage {
+    /// Fails unless the send got SEND_OK. The client library returns every other status as a success too.
+    pub(crate) fn check_durability(&self) -> Result<()> {
+        let SentMessage { broker, queue, offset, id, durability, .. } = self;
+        if *durability == STORED {
+            return Ok(());
+        }
+        let what = format!("the broker has not confirmed message {id} at {broker}/{queue}@{offset}: {durability}");
+        let failure = Failure::unreachable(what)
+            .hint("the message may or may not reach consumers, so sending it again can duplicate it")
+            .hint("`metaq cluster health` shows slow disks and missing slaves");
+        Err(failure.into())
+    }
+}
+
+/// Sends the messages in `all` in order, with the options of `args`. The bodies in `args` are ignored.
 pub async fn send(
     cluster: &Cluster,
     args: &SendMessages,
     all: impl Iterator<Item = Content>,
-    mut on_sent: impl FnMut(SentMessage),
+    on_sent: impl FnMut(SentMessage),
 ) -> Result<()> {
     let options = SendOptions { timeout: TIMEOUT, compression: Some(CompressionType::Zlib), bodies_have_keys: false };
     let sender = Sender::start(cluster, args, options).await?;
-    for content in all {
-        match sender.send(content).await {
-            Ok(sent) => on_sent(sent),
-            Err(error) => return Err(sender.explained(error).await),
-        }
+    match sender.send_in_rounds(all, on_sent).await {
+        Ok(()) => Ok(()),
+        Err(error) => Err(sender.explained(error).await),
     }
-    Ok(())
 }
 
 pub struct SendOptions {
@@ -218,11 +246,36 @@ impl<'a> Sender<'a> {
         Ok(sender)
     }
 
-    pub async fn send_bodies(&self, mut on_sent: impl FnMut(SentMessage)) -> Result<()> {
-        for body in &self.args.bodies {
-            on_sent(self.send(Content::of_body(body.clone().into_bytes())).await?);
+    pub async fn send_bodies(&self, on_sent: impl FnMut(SentMessage)) -> Result<()> {
+        let bodies = self.args.bodies.iter().map(|body| Content::of_body(body.clone().into_bytes()));
+        self.send_in_rounds(bodies, on_sent).await
+    }
+
+    /// Stops after the first round in which a send fails or gets no SEND_OK. `on_sent` gets each message that was
+    /// stored, in order.
+    async fn send_in_rounds(
+        &self,
+        mut all: impl Iterator<Item = Content>,
+        mut on_sent: impl FnMut(SentMessage),
+    ) -> Result<()> {
+        let mut rounds = Rounds::new();
+        loop {
+            let sends = Vec::from_iter(all.by_ref().take(rounds.len_max()).map(|content| self.send(content)));
+            if sends.is_empty() {
+                return Ok(());
+            }
+            let results = rounds.run(&*self.cluster.env.clock, sends).await;
+            let mut outcome: Result<()> = Ok(());
+            for result in results {
+                let checked = result.and_then(|sent| {
+                    let checked = sent.check_durability();
+                    on_sent(sent);
+                    checked
+                });
+                outcome = outcome.and(checked);
+            }
+            outcome?;
         }
-        Ok(())
     }
 
     pub async fn send(&self, content: Content) -> Result<SentMessage> {
@@ -255,7 +308,7 @@ impl<'a> Sender<'a> {
     }
 
     /// Sends a prepared message. Ordered messages are sent one at a time, in the order of the calls, and none is sent
-    /// after one has failed.
+    /// after one has failed. The caller has to [check the result](SentMessage::check_durability).
     pub async fn send_prepared(&self, Prepared { message, order }: Prepared) -> Result<SentMessage> {
         if matches!(order, Some(Order::Lite(_))) && (self.queue.is_some() || self.cluster.is_one_broker()) {
             let failure = Failure::usage("a lite topic keeps its order in one queue, which its name chooses");
@@ -272,19 +325,9 @@ impl<'a> Sender<'a> {
             (None, None) => self.producer.send(message).await,
         };
         if let Some(has_failed) = &mut has_failed {
-            **has_failed = sent.is_err();
+            **has_failed = !sent.as_ref().is_ok_and(|sent| sent.durability == Durability::AsAsked);
         }
-        let sent = sent?;
-        Ok(SentMessage {
-            topic: sent.queue.topic.clone(),
-            broker: sent.queue.broker_name.clone(),
-            queue: sent.queue.queue_id,
-            offset: sent.offset,
-            id: sent.message_id,
-            offset_id: sent.offset_message_id,
-            recall_handle: sent.recall_handle,
-            durability: durability(sent.durability),
-        })
+        Ok(sent?.into())
     }
 
     fn warn_of_spaces(&self, key: &str) {

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use futures::future::try_join_all;
 use futures::stream::{self, StreamExt, TryStreamExt};
 
 use super::side::{Offsets, Side};
@@ -16,6 +17,9 @@ use crate::maps::CollectMap;
 use crate::proto::body::permission::{READ, WRITE};
 use crate::proto::body::{SetMessageRequestModeRequestBody, TopicConfig};
 use crate::proto::message::names::validate_topic;
+
+/// The most offsets of one topic that are set at once.
+const COMMITS_IN_FLIGHT: usize = 64;
 
 /// The topics and groups of `old` that `new` lacks. Application topics are made read-only. The others are writable,
 /// because a consumer whose send-back is refused sends its failed messages to any broker of its retry topic.
@@ -72,11 +76,12 @@ pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, desired: Invent
     let seed = async |(topic, lacking): (&str, Vec<(&str, i32)>)| {
         let queues = cluster.admin.topic_stats_on(&new.broker, topic).await?.offset_table;
         let begins = queues.iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset)).collect_map();
-        for (group, queue) in lacking {
-            cluster
-                .admin
-                .commit_on(&new.master, group, (topic, queue), begins.get(&queue).copied().unwrap_or(0))
-                .await?;
+        // Concurrent commits share an fsync.
+        for round in lacking.chunks(COMMITS_IN_FLIGHT) {
+            let commits = round.iter().map(|(group, queue)| {
+                cluster.admin.commit_on(&new.master, group, (topic, *queue), begins.get(queue).copied().unwrap_or(0))
+            });
+            try_join_all(Vec::from_iter(commits)).await?;
         }
         anyhow::Ok(())
     };

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
-/// The name under which violations are reported. Delayed messages, and those sent back for a retry, are exempt because
-/// they have a second copy.
+/// The name under which violations are reported. Messages that are sent back for a retry are exempt because they have a
+/// second copy.
 const NAME: &str = "messages are stored once";
 
 /// Checks that no message is stored twice. Each send attempt has a separate message number, so a client's retry does
 /// not explain a duplicate.
 ///
-/// The guarantee does not cover delayed messages and consumer retries, whose delivery is repeated after a crash.
+/// The guarantee does not cover consumer retries. It covers delayed messages only at metaq's brokers: Apache's repeat
+/// their delivery after a crash.
 pub fn stored_once(history: &[Event]) -> Result<(), Violation> {
     let mut places: BTreeMap<u64, &Place> = BTreeMap::new();
     for event in history {

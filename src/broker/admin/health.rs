@@ -29,6 +29,9 @@ pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
 /// The first few topics that have more write queues than read queues here.
 pub(crate) const TOPICS_WITH_UNREAD_QUEUES: &str = "topicsWithUnreadQueues";
 
+/// The `flushDiskType` in effect. Releases whose default is `ASYNC_FLUSH` do not report it.
+pub(crate) const FLUSH_DISK_TYPE: &str = "flushDiskType";
+
 /// The port at which this broker serves gRPC clients, if it does.
 pub(crate) const GRPC_PORT: &str = "grpcPort";
 

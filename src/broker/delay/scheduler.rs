@@ -2,8 +2,8 @@
 //!
 //! Each delay level is a queue whose entries hold their due times. For each level, the scheduler hands out the due
 //! entries and collects the results. Its offset passes an entry only once that is delivered or undeliverable. A failed
-//! entry is retried, and later deliveries are remembered meanwhile. So nothing is skipped, and only a crash
-//! causes duplicates.
+//! entry is retried, and later deliveries are remembered meanwhile. So nothing is skipped. After a crash or an
+//! election, the deliveries that the saved progress lacks are [found in the log](super::copies).
 //!
 //! RocketMQ delivers at once when an entry's time is further away than its level's delay (the clock was set back). That
 //! is early by up to the whole delay. Here such an entry waits for its level's full delay, measured by the monotonic
@@ -84,6 +84,9 @@ pub struct DelayScheduler {
     /// The total number of progress updates. `updates` counts only those since the data version last advanced.
     pub(super) moves: u64,
     pub(super) dirty: bool,
+    /// The progress counts the deliveries below this position of the log, and no others. `None` if that is not known,
+    /// as for progress that RocketMQ has saved.
+    pub(super) counted_to: Option<PhysicalOffset>,
 }
 
 #[derive(Debug, Default)]
@@ -141,6 +144,7 @@ impl DelayScheduler {
             updates: 0,
             moves: 0,
             dirty: false,
+            counted_to: None,
         };
         for level in 1..=level_max {
             let saved_progress = saved.get(&level).copied().unwrap_or_default();
@@ -267,6 +271,14 @@ impl DelayScheduler {
         self.updates += 1;
         self.moves += 1;
         self.dirty = true;
+    }
+
+    /// Records that the log has a delivered copy of an entry's message, which an earlier master or process has written.
+    pub(crate) fn on_found(&mut self, number: i32, offset: QueueOffset) {
+        if let Some(level) = index(number).and_then(|index| self.levels.get_mut(index)) {
+            level.in_flight.insert(offset);
+            self.on_delivered(number, offset);
+        }
     }
 
     /// The message of an entry could not be stored now. It is tried again after a pause that doubles up to 10 s.

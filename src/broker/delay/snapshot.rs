@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::body::{DataVersion, DelayOffsetSerializeWrapper as Wrapper};
-use crate::proto::QueueOffset;
+use crate::proto::{PhysicalOffset, QueueOffset};
 
 use super::DelayScheduler;
 
@@ -15,7 +15,30 @@ pub fn saved_progress(wrapper: Wrapper) -> (DataVersion, BTreeMap<i32, QueueOffs
     (wrapper.data_version.unwrap_or_default(), progress.collect_map())
 }
 
+/// The log position below which `saved` counts all deliveries, if that is known. An empty table counts none.
+pub(crate) fn saved_position(saved: &Wrapper) -> Option<PhysicalOffset> {
+    saved.counted_to.or(saved.offset_table.is_empty().then_some(0)).map(PhysicalOffset)
+}
+
 impl DelayScheduler {
+    /// Adds the [`saved_position`] of the progress with which this scheduler was created.
+    pub(crate) fn with_counted_to(self, counted_to: Option<PhysicalOffset>) -> DelayScheduler {
+        DelayScheduler { counted_to, ..self }
+    }
+
+    /// The position from which the log may have deliveries that the progress lacks, if that is known.
+    pub(crate) fn counted_to(&self) -> Option<PhysicalOffset> {
+        self.counted_to
+    }
+
+    /// Records that the progress counts all deliveries in the log, and that none of them ends after `position`.
+    pub(crate) fn on_counted(&mut self, position: PhysicalOffset) {
+        if self.counted_to.replace(position) != Some(position) {
+            self.moves += 1;
+            self.dirty = true;
+        }
+    }
+
     /// The data version, and the offset of each level that has ever held a message.
     pub fn snapshot(&mut self, wall: Millis) -> Wrapper {
         for _ in 0..self.updates / self.version_step {
@@ -26,14 +49,17 @@ impl DelayScheduler {
         let progress = used.map(|(level, number)| (number, level.progress));
         let kept = self.unknown.iter().map(|(number, offset)| (*number, *offset));
         let offset_table = kept.chain(progress).map(|(number, offset)| (number, offset.0 as i64)).collect_map();
-        Wrapper { data_version: Some(self.version), offset_table }
+        let counted_to = self.counted_to.map(|position| position.0);
+        Wrapper { data_version: Some(self.version), offset_table, counted_to }
     }
 
     /// At a slave, copies the master's progress. Offsets only move forwards, because a delivery cannot be undone.
     /// Returns `true` if an offset moved.
     pub fn follow(&mut self, master: Wrapper) -> bool {
+        let counted_to = saved_position(&master);
         let (version, progress) = saved_progress(master);
         let before = self.changes();
+        let is_ahead = self.progress().any(|(level, own)| progress.get(&level).is_some_and(|offset| own > *offset));
         for (number, offset) in progress {
             let level = usize::try_from(number - 1).ok().and_then(|index| self.levels.get_mut(index));
             let own = match level {
@@ -45,6 +71,13 @@ impl DelayScheduler {
             };
             self.moves += u64::from(offset > *own);
             *own = offset.max(*own);
+        }
+        // A position holds only for the progress that it came with.
+        if !is_ahead {
+            self.moves += u64::from(self.counted_to != counted_to);
+            self.counted_to = counted_to;
+        } else if self.changes() != before {
+            self.counted_to = None;
         }
         self.version = version;
         self.dirty |= self.changes() != before;
@@ -79,10 +112,17 @@ mod tests {
         let levels = DelayLevels::parse("1s 2s").unwrap();
         let mut slave =
             DelayScheduler::new(&levels, 200, saved_progress(Wrapper::default()), |_| None, &mut Vec::new());
-        let master_table = |offset| Wrapper { data_version: None, offset_table: BTreeMap::from([(1, offset), (9, 3)]) };
+        let master_table = |offset| Wrapper {
+            data_version: None,
+            offset_table: BTreeMap::from([(1, offset), (9, 3)]),
+            counted_to: Some(100 * offset as u64),
+        };
         assert!(slave.follow(master_table(7)) && slave.take_dirty());
         assert!(!slave.follow(master_table(5)) && !slave.take_dirty());
         assert_eq!(slave.snapshot(Millis(1)).offset_table, master_table(7).offset_table);
+        assert_eq!(slave.counted_to(), Some(PhysicalOffset(700)));
+        assert!(slave.follow(Wrapper { counted_to: None, ..master_table(8) }));
+        assert_eq!(slave.counted_to(), None, "an older master does not say what its progress counts");
     }
 
     /// A broker resumes from the saved offsets, and keeps those of levels that it does not have.

@@ -106,7 +106,8 @@ impl Module {
     /// whereas a withheld message is lost to the group.
     pub fn decide(&self, argument: &str, record: &RecordView<'_>) -> Decision {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
-        let parts = [argument.as_bytes(), record.properties_bytes(), record.body()];
+        let properties = record.properties();
+        let parts = [argument.as_bytes(), properties.as_bytes(), record.body()];
         running.sandbox.decide(parts, record.sys_flag()).unwrap_or_else(|reason| {
             crate::sometimes!("a filter module failed on a message");
             running.failures += 1;

@@ -134,7 +134,7 @@ impl OffsetTable {
         self.take_offsets(master, false, now, out);
     }
 
-    fn take_offsets(&mut self, master: &Wrapper, is_exact: bool, now: Millis, out: &mut Vec<Effect>) {
+    pub(super) fn take_offsets(&mut self, master: &Wrapper, is_exact: bool, now: Millis, out: &mut Vec<Effect>) {
         let mut changed = false;
         for (key, queues) in &master.offset_table {
             let Some((topic, group)) = Wrapper::split_key(key) else { continue };

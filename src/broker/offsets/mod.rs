@@ -1,11 +1,13 @@
 //! Consumer offsets: what each group has consumed of each queue, and what it pulled.
 //!
 //! One table, changed by one call at a time, so two first commits of a new group cannot replace each other.
-//! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
+//! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again. A commit
+//! that [waits for its response](awaited) is saved at once.
 
 mod accounts;
 #[cfg(test)]
 mod accounts_tests;
+mod awaited;
 mod check;
 #[cfg(test)]
 mod check_tests;
@@ -29,6 +31,7 @@ use std::sync::Arc;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::body::DataVersion;
 
+use super::changes::Changes;
 use super::role::Role;
 use super::topics::TopicView;
 use super::{BrokerError, Effect, QueueKey, Report};
@@ -60,6 +63,8 @@ pub struct OffsetTable {
     version_step: u64,
     version: DataVersion,
     changes: u64,
+    /// The keys, `topic@group`, of the last commits that have waited for a response.
+    awaited: Changes,
     /// The value of `changes` after the last reset, or the last commit that lowered an offset.
     last_rewind: u64,
     /// Whether any queue has switched from POP to pulling. Until then, pulls skip the lookup of a [`HandOver`].
@@ -135,6 +140,7 @@ impl OffsetTable {
             version_step: version_step.max(1),
             version: DataVersion::default(),
             changes: 0,
+            awaited: Changes::default(),
             last_rewind: 0,
             has_handed_over: false,
             marks: Marks::default(),
@@ -422,6 +428,15 @@ impl OffsetTable {
     /// The groups that have positions, those of broadcasting left out.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &Arc<str>> {
         self.groups.keys().filter(|group| !group.contains('@'))
+    }
+
+    /// Whether the table has changed since [`OffsetTable::take_dirty`].
+    pub(crate) fn is_dirty(&self) -> bool {
+        self.dirty
+    }
+
+    pub(crate) fn version(&self) -> DataVersion {
+        self.version
     }
 
     /// Returns and clears the flag that the table has changed. If it was set, the caller must write the file.

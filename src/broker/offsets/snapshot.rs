@@ -104,7 +104,7 @@ impl OffsetTable {
         self.updated();
     }
 
-    fn put_accounts(&mut self, accounts: AccountTable) {
+    pub(super) fn put_accounts(&mut self, accounts: AccountTable) {
         for (key, StoredAccounts { provisional, reused, mut broadcast, mut missed }) in accounts {
             let Some((topic, group)) = Wrapper::split_key(&key) else { continue };
             if !missed.is_empty() {
@@ -258,7 +258,7 @@ fn collect_with<'a>(
 }
 
 /// The saved parts of the accounts of one group in one topic; `None` if there are none.
-fn stored_accounts(queues: &BTreeMap<i32, Position>) -> Option<StoredAccounts> {
+pub(super) fn stored_accounts(queues: &BTreeMap<i32, Position>) -> Option<StoredAccounts> {
     let mut stored = StoredAccounts::default();
     for (&id, position) in queues {
         let Some(account) = &position.account else { continue };

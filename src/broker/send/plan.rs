@@ -7,7 +7,7 @@ use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;
-use crate::proto::message::{lite, names, system};
+use crate::proto::message::{lite, names, seal, system};
 
 use super::scan::{Found, NO_DELAYED_BATCH, OF_A_RETRY, RESERVED, TIMERS};
 use super::{was_delivered, SendRules};
@@ -93,11 +93,12 @@ pub(super) struct Delay<'a> {
 }
 
 impl Target<'_> {
-    /// The size limit of a record's properties at this target. It is lower for timed and half messages, whose later
-    /// copies get more properties.
+    /// The size limit of a record's properties at this target, without its seal. It is lower for timed and half
+    /// messages, whose later copies get more properties.
     pub fn properties_max(&self) -> usize {
         const ADDED_TO_COPIES: usize = 192;
-        PROPERTIES_MAX - if matches!(self, Target::Half | Target::Timed { .. }) { ADDED_TO_COPIES } else { 0 }
+        let is_copied = matches!(self, Target::Half | Target::Timed { .. });
+        PROPERTIES_MAX - seal::SIZE - if is_copied { ADDED_TO_COPIES } else { 0 }
     }
 
     /// The topic and queue.

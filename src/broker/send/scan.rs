@@ -15,7 +15,8 @@ const START_DELIVER_TIME: &str = "__STARTDELIVERTIME";
 
 /// Properties that only the broker may set, and that are removed from sent messages. A client may have copied them from
 /// a received message, and this broker would mistake them for its own bookkeeping.
-pub(super) const RESERVED: [&str; 5] = [
+pub(super) const RESERVED: [&str; 6] = [
+    properties::CRC32,
     properties::POP_CHECK_POINT,
     properties::TIMER_QUEUE_OFFSET,
     properties::TIMER_ROLL_TIMES,

@@ -13,6 +13,7 @@ use super::consume::AtEnd;
 use super::measured::{grouped, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
+use crate::admin::messages::send::SentMessage;
 use crate::cli::support::output::{say, tell};
 use crate::client::ClientOptions;
 use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction};
@@ -118,7 +119,8 @@ impl Work<'_> {
         let send_until = async |end: Duration| -> Result<()> {
             let sends = (0..at_once).map(|_| async {
                 while self.clock.monotonic() < end {
-                    producer.send(Message::new(self.topic, vec![b'x'; self.size.max(1)])).await?;
+                    let result = producer.send(Message::new(self.topic, vec![b'x'; self.size.max(1)])).await?;
+                    SentMessage::from(result).check_durability()?;
                     sent.fetch_add(1, Ordering::Relaxed);
                 }
                 Ok(())

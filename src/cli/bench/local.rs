@@ -34,6 +34,12 @@ pub struct Ground {
 }
 
 impl Ground {
+    /// Makes `ASYNC_FLUSH` the brokers' default, for a comparison with a probe or a copy that waits for no fsync.
+    pub(super) fn unsynced(mut self) -> Ground {
+        self.settings.insert(0, "flushDiskType=ASYNC_FLUSH".to_owned());
+        self
+    }
+
     /// A new random path for a server's data.
     pub(super) fn folder(&self, kind: &str) -> PathBuf {
         self.data.join(format!("metaq-bench-{kind}-{:016x}", self.env.rng.next_u64()))

@@ -6,8 +6,10 @@ use std::time::Duration;
 use serde_json::{json, Value};
 
 use super::histogram::Histogram;
+use crate::admin::Failure;
 use crate::cli::support::output::{say, tell};
 use crate::maps::CollectMap;
+use crate::proto::remoting::response;
 
 /// The results of one workload over one measuring period.
 #[derive(Clone, Default)]
@@ -34,8 +36,22 @@ impl Measured {
         self.errors.entry(code).or_insert_with(|| (0, remark())).0 += 1;
     }
 
+    /// Fails if a send was stored, but its fsync or replication was not confirmed.
+    pub(crate) fn refuse_unconfirmed(&self) -> anyhow::Result<()> {
+        let codes = [response::FLUSH_DISK_TIMEOUT, response::SLAVE_NOT_AVAILABLE, response::FLUSH_SLAVE_TIMEOUT];
+        let sends: u64 = codes.iter().filter_map(|code| self.errors.get(code)).map(|(count, _)| count).sum();
+        if sends > 0 {
+            let what = format!("the broker has not confirmed the fsync or replication of {sends} of the sends");
+            return Err(Failure::unreachable(what)
+                .hint("`metaq cluster health` shows slow disks and missing slaves")
+                .into());
+        }
+        Ok(())
+    }
+
     /// Fails if a send was refused.
     pub(crate) fn refuse_errors(&self) -> anyhow::Result<()> {
+        self.refuse_unconfirmed()?;
         if let Some((code, (_, remark))) = self.errors.first_key_value() {
             anyhow::bail!("a send was refused with code {code}: {remark}");
         }

@@ -126,7 +126,8 @@ enum BenchCommand {
     },
     /// Compare temporary brokers with the ceiling probe, a minimal server that shows this machine's upper bound
     ///
-    /// The probe appends to a mapped file in `--data` and fsyncs it every 500 ms. A run takes under two minutes on two cores.
+    /// The probe appends to a mapped file in `--data` and fsyncs it every 500 ms. So the brokers run with ASYNC_FLUSH, except in
+    /// the case `sync`. A run takes under two minutes on two cores.
     Ceiling {
         #[command(flatten)]
         common: Common,
@@ -149,7 +150,7 @@ enum BenchCommand {
     /// while the same neighbour runs. The verdict is `ok` if the median p99 is within twice the control's, or under 10 ms; it
     /// does not change the exit code. The command fails if a neighbour did no work or its data was in the page cache.
     Neighbour(neighbour::NeighbourArgs),
-    /// Measure replication on temporary brokers, compared with a plain TCP copy and the loopback round trip
+    /// Measure replication on temporary brokers with ASYNC_FLUSH, compared with a plain TCP copy and the loopback round trip
     Replication(replication::ReplicationArgs),
     /// Measure what TLS, access control and metrics cost: temporary brokers with each, compared with a plain one
     Security {
@@ -288,6 +289,7 @@ impl Common {
                 measured.print(name);
             }
         }
+        results.iter().try_for_each(|(_, measured)| measured.refuse_unconfirmed())?;
         let refused = results.iter().find(|(_, measured)| measured.messages == 0 && !measured.errors.is_empty());
         if let Some((name, _)) = refused {
             anyhow::bail!("{name}: every request was refused");
@@ -384,7 +386,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
         BenchCommand::Backlog(args) => return backlog::run(&bench, args),
         BenchCommand::Queues(args) => return queues::run(&bench, args),
         BenchCommand::Ceiling { common, only, all, fill_memory, markdown } => {
-            let ground = common.ground()?;
+            let ground = common.ground()?.unsynced();
             let extent = Extent { messages: Some(common.messages.unwrap_or(600_000)), ..common.extent(1.0) };
             let table = Table {
                 bench: &bench,

@@ -60,7 +60,7 @@ pub struct ReplicationArgs {
 /// If a server does not start, or a slave does not catch up.
 pub fn run(bench: &Bench, args: &ReplicationArgs) -> Result<()> {
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
-    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None, program: None };
+    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None, program: None }.unsynced();
     let run = Run { bench, ground: &ground, args };
     let copies = run.copies()?;
     let sends = run.sends()?;

@@ -11,6 +11,7 @@ use futures::future::join_all;
 use serde_json::json;
 
 use super::measured::Measured;
+use crate::admin::messages::send::SentMessage;
 use crate::admin::text::seconds_f64;
 use crate::admin::Cluster;
 use crate::cli::support::connect::ClusterArgs;
@@ -84,5 +85,6 @@ async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {
 async fn transact(producer: &TransactionProducer, args: &TransactionsArgs) -> Result<()> {
     let message = Message::new(&args.topic, vec![b'x'; args.size.max(1)]);
     let done = producer.send(message, |_| async { LocalTransaction::Commit }).await?;
+    SentMessage::from(done.half).check_durability()?;
     Ok(done.told?)
 }

@@ -13,18 +13,20 @@ use crate::cli::support::output::{say, tell};
 use crate::env::real;
 
 /// The defaults of a temporary broker. Other sources of settings override them.
-const DEFAULTS: [(&str, u64); 5] = [
-    ("mappedFileSizeCommitLog", 16 << 20),
-    ("mappedFileSizeConsumeQueue", 200_000),
-    ("maxHashSlotNum", 25_000),
-    ("maxIndexNum", 100_000),
+const DEFAULTS: [(&str, &str); 6] = [
+    // The data is thrown away, so no send needs to wait for the disk.
+    ("flushDiskType", "ASYNC_FLUSH"),
+    ("mappedFileSizeCommitLog", "16777216"),
+    ("mappedFileSizeConsumeQueue", "200000"),
+    ("maxHashSlotNum", "25000"),
+    ("maxIndexNum", "100000"),
     // A build machine's disk is often nearly full.
-    ("diskSpaceEnoughBytes", 256 << 20),
+    ("diskSpaceEnoughBytes", "268435456"),
 ];
 
 #[derive(Debug, Args)]
 pub struct TemporaryArgs {
-    /// For tests: use small files in a new folder in TMPDIR, and remove it at the end
+    /// For tests: use ASYNC_FLUSH and small files in a new folder in TMPDIR, and remove it at the end
     #[arg(long, conflicts_with_all = ["data", "peers"])]
     temporary: bool,
 }

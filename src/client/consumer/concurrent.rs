@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::Duration;
 
+use futures::future::join_all;
+
 use super::core::{Core, Handler};
 use super::hand_back;
 use super::listener::Verdict;
@@ -182,23 +184,33 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verd
         Verdict::Done | Verdict::Suspend(_) => 0,
         Verdict::DeadLetter => hand_back::TO_DEAD_LETTERS,
     };
-    let mut failed = Vec::new();
-    for message in batch {
-        if core.broadcasting {
+    if core.broadcasting {
+        for message in batch {
             crate::sometimes!("a broadcasting member dropped a failed message");
             tracing::warn!(message = message.message_id(), "a listener failed; broadcasting groups do not retry");
             owned.done([message.offset]);
-            continue;
         }
-        match hand_back::hand_back(core, &message, level).await {
-            Ok(()) => owned.done([message.offset]),
-            Err(_) if core.client.env.canary(Canary::ClientForgetsFailures) => owned.done([message.offset]),
-            Err(error) => {
-                crate::sometimes!("a message could not be handed back");
-                tracing::warn!(message = message.message_id(), %error, "cannot send a message back for retry");
-                failed.push(message.offset);
-            }
-        }
+        return Vec::new();
+    }
+    let mut failed = Vec::new();
+    for round in batch.chunks(hand_back::IN_FLIGHT) {
+        let send_backs = Vec::from_iter(round.iter().map(|message| settle_one(core, owned, message, level)));
+        failed.extend(join_all(send_backs).await.into_iter().flatten());
     }
     failed
+}
+
+/// Sends one message back. Returns its offset if that has failed.
+async fn settle_one(core: &Core, owned: &OwnedQueue, message: &Received, level: i32) -> Option<i64> {
+    match hand_back::hand_back(core, message, level).await {
+        Ok(()) => {}
+        Err(_) if core.client.env.canary(Canary::ClientForgetsFailures) => {}
+        Err(error) => {
+            crate::sometimes!("a message could not be handed back");
+            tracing::warn!(message = message.message_id(), %error, "cannot send a message back for retry");
+            return Some(message.offset);
+        }
+    }
+    owned.done([message.offset]);
+    None
 }

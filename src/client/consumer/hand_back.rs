@@ -15,6 +15,8 @@ use crate::proto::remoting::{request, response, Command, Text};
 
 /// The delay level that sends a message straight to the dead-letter queue.
 pub(super) const TO_DEAD_LETTERS: i32 = -1;
+/// The most messages of a failed batch that are sent back at once, and so share an fsync.
+pub(super) const IN_FLIGHT: usize = 32;
 /// The producer group that consumers use to send to a retry topic.
 const INNER_PRODUCER: &str = "CLIENT_INNER_PRODUCER";
 /// The delay level of the first retry. Each further retry is one level higher.

@@ -11,8 +11,10 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use futures::future::join_all;
+
 use super::core::{Core, Handler};
-use super::hand_back::send_to_retry;
+use super::hand_back::{send_to_retry, IN_FLIGHT};
 use super::listener::Verdict;
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
@@ -158,16 +160,26 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
 }
 
 async fn to_dead_letters(core: &Core, batch: &[Arc<Received>]) -> Result<(), crate::client::Error> {
-    for message in batch {
-        if let Some(recorder) = core.recorder() {
-            recorder.handing_back(&core.group, message);
-        }
-        send_to_retry(core, message, true, None).await?;
-        if let Some(recorder) = core.recorder() {
-            recorder.handed_back(&core.group, message, true);
-            // The offset will pass the dead letter, so the audit counts it as consumed.
-            recorder.consumed(&core.group, [message]);
-        }
+    if batch.len() > 1 {
+        // Sends that each fetch the route could overtake each other. They do without one if this fails.
+        let _ = core.client.route(&core.retry_topic()).await;
+    }
+    for round in batch.chunks(IN_FLIGHT) {
+        let sends = Vec::from_iter(round.iter().map(|message| to_dead_letter(core, message)));
+        join_all(sends).await.into_iter().collect::<Result<(), _>>()?;
+    }
+    Ok(())
+}
+
+async fn to_dead_letter(core: &Core, message: &Arc<Received>) -> Result<(), crate::client::Error> {
+    if let Some(recorder) = core.recorder() {
+        recorder.handing_back(&core.group, message);
+    }
+    send_to_retry(core, message, true, None).await?;
+    if let Some(recorder) = core.recorder() {
+        recorder.handed_back(&core.group, message, true);
+        // The offset will pass the dead letter, so the audit counts it as consumed.
+        recorder.consumed(&core.group, [message]);
     }
     Ok(())
 }

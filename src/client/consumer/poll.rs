@@ -251,7 +251,8 @@ impl PullConsumer {
         })
     }
 
-    /// Commits the offsets of all polled messages, including the last poll's.
+    /// Commits the offsets of all polled messages, including the last poll's. After `Ok`, metaq's brokers have saved
+    /// them, so that neither a crash nor an automatic failover undoes the commit.
     ///
     /// # Errors
     /// The first commit that failed; the other queues are still committed.

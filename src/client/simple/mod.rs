@@ -51,15 +51,18 @@ const STORE_LIMIT: Duration = Duration::from_secs(8);
 /// # async fn bill(client: metaq::client::Client) -> Result<(), metaq::client::Error> {
 /// let consumer = client.simple_consumer("billing").subscribe("Orders", "*").start().await?;
 /// loop {
+///     let mut done = Vec::new();
 ///     for mut message in consumer.receive(Duration::from_secs(10)).await? {
 ///         match std::str::from_utf8(&message.body) {
 ///             Ok(order) => {
 ///                 println!("{order}");
-///                 consumer.ack(&message).await?;
+///                 done.push(message);
 ///             }
 ///             Err(_) => consumer.change_invisible(&mut message, Duration::from_secs(60)).await?,
 ///         }
 ///     }
+///     // Each ack waits for an fsync at the broker. Acks that are sent together share one.
+///     consumer.ack_all(&done).await?;
 /// }
 /// # }
 /// ```

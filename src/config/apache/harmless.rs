@@ -120,7 +120,8 @@ pub(super) const BROKER: &[&str] = &[
      correctLogicMinOffsetForceInterval correctLogicMinOffsetSleepInterval dataReadAheadEnable defaultQueryMaxNum
      deleteCommitLogFilesInterval deleteConsumeQueueFilesInterval deleteFileBatchMax destroyMapedFileIntervalForcibly
      disappearTimeAfterStart dispatchCqCacheNum enableAcceleratedRecovery enableAsyncReput enableCleanExpiredOffset
-     enableLogConsumeQueueRepeatedlyBuildWhenRecover enableRunningFlagsInFlush fastFailIfNoBufferInStorePool
+     enabledAppendPropCRC enableLogConsumeQueueRepeatedlyBuildWhenRecover enableRunningFlagsInFlush
+     fastFailIfNoBufferInStorePool
      flushCommitLogLeastPages flushCommitLogThoroughInterval flushCommitLogTimed flushConsumeQueueLeastPages
      flushConsumeQueueThoroughInterval flushIntervalConsumeQueue flushLeastPagesWhenWarmMapedFile
      haHousekeepingInterval haSlaveFallbehindMax indexFileReadEnable indexFileWriteEnable

@@ -266,11 +266,11 @@ mod tests {
     fn reads_a_broker_conf() {
         let mut config = BrokerConfig::default();
         let text =
-            "brokerClusterName = C\nbrokerName=broker-a\nbrokerId=0\nbrokerIP1=10.0.0.1\nflushDiskType=SYNC_FLUSH\n\
+            "brokerClusterName = C\nbrokerName=broker-a\nbrokerId=0\nbrokerIP1=10.0.0.1\nflushDiskType=ASYNC_FLUSH\n\
                     brokerRole=ASYNC_MASTER\nlistenPort=10921\nsendMessageThreadPoolNums=64\nbrokername=x\nqqqq=1\n";
         let warnings = config.apply(text).unwrap();
         assert_eq!(config.broker_ip1, "10.0.0.1");
-        assert_eq!(config.flush_disk_type, FlushDiskType::SyncFlush);
+        assert_eq!(config.flush_disk_type, FlushDiskType::AsyncFlush);
         assert_eq!((config.listen_port, config.ha_port()), (10921, 10922));
         let warnings: Vec<String> = warnings.iter().map(Warning::to_string).collect();
         assert_eq!(warnings, ["unknown setting `brokername`, did you mean `brokerName`?", "unknown setting `qqqq`",]);

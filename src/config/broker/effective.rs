@@ -42,7 +42,8 @@ impl BrokerSettings {
         if self.extra.enable_failover && !self.min_in_sync_is_set.0 {
             config.min_in_sync_replicas = config.min_in_sync_replicas.max(2);
         }
-        if config.broker_role == BrokerRole::SyncMaster && config.in_sync_replicas == 1 && !self.extra.enable_failover {
+        let should_wait = matches!(config.broker_role, BrokerRole::SyncMaster | BrokerRole::Master);
+        if should_wait && config.in_sync_replicas == 1 && !self.extra.enable_failover {
             warnings.push("inSyncReplicas=1: this SYNC_MASTER does not wait for slaves".to_owned());
         }
         if self.used_id() != config.broker_id {

@@ -45,8 +45,8 @@ settings! {
     /// sends. `metaq broker undrain` clears it. metaq only.
     unfinished_retirement: String = String::new(), live;
 
-    /// Let a send with the property `WAIT=false` skip the wait for its fsync and its replicas also with failover. An election
-    /// can then lose it. Without failover, it only silences the warning about such sends. metaq only.
+    /// Let a send with the property `WAIT=false` skip the wait for its fsync and its replicas. A power cut or an
+    /// election can then lose it. metaq only.
     allow_unconfirmed_sends: bool = false, live;
 
     /// The largest segment size that a new store chooses, in bytes. Unlike `mappedFileSizeCommitLog`,

@@ -201,6 +201,29 @@ fn two_logs_suffice_if_the_whole_set_ran_under_sync_flush_when_it_crashed() {
 }
 
 #[test]
+fn logs_that_crashed_under_async_flush_do_not_suffice_after_restarts_with_sync_flush() {
+    let mut bench = Bench::settled();
+    bench.sync_flush = true;
+    // An upgrade has reached only member 3 when the power fails, and that member stays down.
+    bench.restart(3);
+    bench.pass(TICK_MS);
+    bench.crash_all();
+    bench.kill(3);
+    bench.pass(1_000);
+    for store in [1, 2] {
+        bench.restart(store);
+        bench.pass(1_000);
+    }
+    bench.pass(5_000);
+    assert_eq!(bench.group().master, None);
+
+    bench.start(3);
+    bench.report(3).end = 500;
+    bench.pass(3_000);
+    assert_eq!(bench.group().master, Some(3));
+}
+
+#[test]
 fn the_first_election_needs_all_logs_also_under_sync_flush() {
     let mut bench = Bench { sync_flush: true, ..Bench::empty() };
     for (store, end, ready) in [(1, 100, true), (2, 100, true), (3, 500, false)] {

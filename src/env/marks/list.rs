@@ -67,6 +67,7 @@ pub const MARKS: &[&str] = &[
     "timed messages were moved ahead of retention",
     "a due message of a deleted topic was dropped",
     "a due message waited behind a failed one of its level",
+    "a delivery of a delayed message was found in the log",
     "the delivery of a timed message was put off after a failure",
     "a second had more timed messages than are loaded at once",
     "a round of the timer was full",
@@ -88,10 +89,13 @@ pub const MARKS: &[&str] = &[
     "a send waited for its sync too long",
     "recovery kept synced records behind a corrupt one",
     "recovery cut a record with a torn topic or properties",
+    "recovery cut an incomplete batch",
+    "a slave waited for the rest of a batch",
     "scrubbing found a corrupt record",
     "a lost record was asked for again",
     "more queues were dirty than one pass writes",
     "an fsync failed while sends waited for it",
+    "an fsync took in a later write while it waited for the disk",
     "a send was stored with too few slaves in sync",
     "a repair went on waiting for a silent member",
     "no broker had a copy of a corrupt record",
@@ -99,6 +103,7 @@ pub const MARKS: &[&str] = &[
     "a due message waited for the repair of its record",
     "a slave copied corrupt bytes that nobody repaired",
     // docs/failover.md
+    "a master handed over because its disk was slow",
     "a member opened its store again",
     "the in-sync set kept a lost slave for minInSyncReplicas",
     "a member without its oldest segments was not trusted",
@@ -185,6 +190,8 @@ pub const MARKS: &[&str] = &[
     // docs/monitoring.md
     "health failed for a replica group without members",
     "health failed for a registered broker",
+    "health named an fsync that hangs",
+    "health named a recent slow fsync",
     "a second survey left out a silent broker",
     // docs/object-storage.md
     "messages were read from the bucket",
@@ -269,6 +276,7 @@ pub const MARKS: &[&str] = &[
     "a replacement was refused before any change",
     "health named an unfinished replacement",
     // docs/replication.md
+    "a master began to wait for its first slave",
     "the end of a log was taken back",
     "a slave's log began anew",
     "a resting slave copied its replica group",
@@ -348,7 +356,7 @@ pub const MARKS: &[&str] = &[
     "a half message was about to expire undecided",
     "a transaction used up its back-checks",
     "a half message waited in spite of WAIT=false",
-    "a send waited for the in-sync set in spite of WAIT=false",
+    "a send waited in spite of WAIT=false",
     // docs/upgrading.md
     "an in-sync set could not do without a host",
 ];

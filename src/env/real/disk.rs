@@ -192,6 +192,10 @@ impl File for OpenFile {
         super::page_cache::prefetch(&self.file, at, len);
     }
 
+    fn forget_cached(&self, at: u64, len: u64) -> io::Result<()> {
+        super::page_cache::forget(&self.file, at, len)
+    }
+
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         self.file.write_all_at(bytes, at)
     }
@@ -232,6 +236,10 @@ impl File for OpenFile {
         let file = Arc::clone(&self.file);
         // fdatasync also writes the length where it changed. On macOS, Rust uses F_FULLFSYNC, which empties the drive's cache too.
         Box::pin(blocking(move || file.sync_data()))
+    }
+
+    fn sync_here(&self) -> BoxFuture<'_, io::Result<()>> {
+        Box::pin(async { self.file.sync_data() })
     }
 
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {

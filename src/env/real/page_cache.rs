@@ -95,6 +95,31 @@ pub(super) fn prefetch(file: &File, at: u64, len: u64) {
 #[cfg(not(linux_calls))]
 pub(super) fn prefetch(_: &File, _: u64, _: u64) {}
 
+/// See [`File::forget_cached`](crate::env::File::forget_cached).
+#[cfg(linux_calls)]
+pub(super) fn forget(file: &File, at: u64, len: u64) -> io::Result<()> {
+    let write_and_wait =
+        libc::SYNC_FILE_RANGE_WAIT_BEFORE | libc::SYNC_FILE_RANGE_WRITE | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+    // SAFETY: the descriptor is open for the whole call; no memory is passed.
+    if unsafe { libc::sync_file_range(file.as_raw_fd(), at as _, len as _, write_and_wait) } != 0 {
+        let error = io::Error::last_os_error();
+        // Sandboxes such as gVisor lack the call, and have no ext4 of their own.
+        if error.kind() != io::ErrorKind::Unsupported {
+            return Err(error);
+        }
+    }
+    // SAFETY: the same.
+    match unsafe { libc::posix_fadvise(file.as_raw_fd(), at as _, len as _, libc::POSIX_FADV_DONTNEED) } {
+        0 => Ok(()),
+        code => Err(io::Error::from_raw_os_error(code)),
+    }
+}
+
+#[cfg(not(linux_calls))]
+pub(super) fn forget(_: &File, _: u64, _: u64) -> io::Result<()> {
+    Ok(())
+}
+
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {

@@ -2,7 +2,7 @@ use super::*;
 use crate::proto::controller::Member;
 
 const LAG_MS_MAX: i64 = 2_000;
-const LOG: MasterLog = MasterLog { min: 0, confirmed: 100, end: 100, min_in_sync: 2 };
+const LOG: MasterLog = MasterLog { min: 0, confirmed: 100, flushed: 100, end: 100, min_in_sync: 2 };
 
 /// Returns a group in which member 1 is the master of epoch 5. Each member's start number is ten times its id.
 fn group(version: u64, set: &[u64]) -> Group {
@@ -65,6 +65,47 @@ fn the_minimum_waits_for_the_set_only_while_a_group_serves_alone_and_never_falls
         let desired = set.desired_change(MasterLog { min_in_sync: 3, ..LOG }, Millis(0));
         assert_eq!(desired.map(|alter| alter.min_in_sync), asked, "{serves_alone} {doubted:?}");
     }
+}
+
+#[test]
+fn a_masters_disk_is_slow_only_if_enough_slaves_have_fsynced_what_it_has_not() {
+    for (what, sync_flush, acked, expected) in [
+        ("both slaves are ahead", true, [120, 120], true),
+        ("one slave is too few", true, [120, 100], false),
+        ("all disks are slow", true, [100, 100], false),
+        ("nobody waits for an fsync", false, [120, 120], false),
+    ] {
+        let mut set = master_of(&[1, 2, 3]);
+        let mut group = group(2, &[1, 2, 3]);
+        group.members.values_mut().for_each(|member| member.sync_flush = sync_flush);
+        set.on_group(Arc::new(group));
+        (2..).zip(acked).for_each(|(id, acked)| report(&mut set, id, acked));
+        set.on_tick(MasterLog { end: 120, ..LOG }, Millis(0));
+        assert!(!set.is_own_disk_slow(Millis(1_500)), "{what}, but the master has stood still");
+        set.on_tick(MasterLog { end: 120, ..LOG }, Millis(1_250));
+        assert_eq!([1_499, 1_500].map(|now| set.is_own_disk_slow(Millis(now))), [false, expected], "{what}");
+        set.on_tick(MasterLog { end: 120, ..LOG }, Millis(3_000));
+        assert!(!set.is_own_disk_slow(Millis(3_250)), "{what}, and the master has stood still again");
+    }
+}
+
+#[test]
+fn a_steady_stream_of_commits_keeps_no_slave_out_of_the_set() {
+    let behind = || {
+        let mut set = level(&[1, 2]);
+        for expected in [2, 2] {
+            set.on_tables_changed();
+            report(&mut set, 2, 100);
+            assert_eq!((set.tables_replicated(), desired_set(&mut set, 0)), (expected, None));
+        }
+        set
+    };
+    let mut set = behind();
+    set.on_tables_saved(3, 30, 5, 2);
+    assert_eq!(desired_set(&mut set, 10), Some(vec![1, 2, 3]));
+
+    let mut set = behind();
+    assert_eq!((desired_set(&mut set, LAG_MS_MAX), set.tables_replicated()), (None, 3), "a slave that hangs");
 }
 
 #[test]

@@ -88,7 +88,9 @@ impl Skip {
             return Err(BrokerError::ResetNotConfirmed { topic: key.topic.to_string(), queue_id: key.queue_id });
         }
         let bytes = send_back::read(log, lane, &queue, *offset).await?.unwrap_or_default();
-        let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { return Err(self.refusal(NOT_STORED)) };
+        let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::VerifyRecord) else {
+            return Err(self.refusal(NOT_STORED));
+        };
         if record.physical_offset().0 as i64 != self.position {
             return Err(self.refusal("another message has that offset now"));
         }
@@ -132,7 +134,7 @@ impl Skip {
         let origin = Origin::consumed(&self.group, &self.queue.topic);
         let failures = failures_of(&self.group, record).saturating_add(1);
         let letter = DeadLetterRecord::of((node, log, tables), &self.group, record, origin, failures).await?;
-        let mut batch = AppendBatch { bytes: letter.bytes, ..AppendBatch::default() };
+        let mut batch = AppendBatch { bytes: letter.bytes, needs_sync: true, ..AppendBatch::default() };
         batch.push(0, letter.queue, letter.tags_code);
         let stored = log.put_one(Point::SendBack, batch).await?;
         node.count_dead_letter(origin, &self.group);

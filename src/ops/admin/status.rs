@@ -9,15 +9,16 @@ use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::tier::Concern;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
 use crate::broker::admin::digests;
-use crate::broker::admin::health::{skew_text, Health, CLOCK, GRPC_PORT, TIER_BACKUP_AGE, TIER_BYTES};
+use crate::broker::admin::health::{skew_text, Health, CLOCK, FLUSH_DISK_TYPE, GRPC_PORT, TIER_BACKUP_AGE, TIER_BYTES};
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
 use crate::config::retirement;
-use crate::env::{CheckedClock, Doubt};
+use crate::env::{CheckedClock, Doubt, SlowSync};
 use crate::ha::replicas::{SlaveId, SlaveView};
 use crate::ops::offsets;
 use crate::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
+use crate::store::FlushMode;
 
 /// The parts of a broker that its status and health reports need.
 pub(crate) struct Status<'a> {
@@ -56,6 +57,11 @@ impl Status<'_> {
         };
         let mut table = runtime_info(&facts, &log.store, &node.statistics, &self.health());
         table.insert(CLOCK.to_owned(), facts.wall.0.to_string());
+        let flush = match log.store.flush_mode() {
+            FlushMode::Sync => "SYNC_FLUSH",
+            FlushMode::Async => "ASYNC_FLUSH",
+        };
+        table.insert(FLUSH_DISK_TYPE.to_owned(), flush.to_owned());
         table.extend(node.grpc_port.get().map(|port| (GRPC_PORT.to_owned(), port.to_string())));
         table.extend(self.timer.last_due().map(|time| (TIMER_LAST_DUE.to_owned(), time.0.to_string())));
         if let Some(status) = log.tier.get().map(|tier| tier.status()) {
@@ -122,19 +128,11 @@ impl Status<'_> {
             }
             health.warnings.extend(half_messages.given_up.warning());
             health.warnings.extend(crate::ops::misses::warnings(self.tables));
-            if !settings.extra.allow_unconfirmed_sends {
-                let sends = self.tables.unconfirmed_sends().summary("producer", node.now());
-                health.warnings.extend(sends.map(|sends| {
-                    format!(
-                        "sends with WAIT=false were acknowledged before their fsync or replication, and a fault can \
-                         lose them: {sends}; remove the property, or set allowUnconfirmedSends"
-                    )
-                }));
-            }
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
         }
+        self.add_slow_sync(&mut health);
         health.warnings.extend(node.losses.warnings(node.now()));
         if let corrupt @ 1.. = log.store.lost_records() {
             health.warnings.push(format!(
@@ -170,6 +168,31 @@ impl Status<'_> {
         }
         health.errors.extend(node.env.failures.current());
         health
+    }
+
+    /// A hanging fsync is an error at a master whose sends wait for it. Any other slow fsync is a warning.
+    fn add_slow_sync(&self, health: &mut Health) {
+        let Status { node, log, .. } = self;
+        let seconds = |ms: u64| ms as f64 / 1e3;
+        match node.env.slow_syncs.current(node.env.clock.monotonic_ms()) {
+            Some(SlowSync::Running { limit_ms }) => {
+                crate::sometimes!("health named an fsync that hangs");
+                let what = format!("an fsync has been running for more than {} s", seconds(limit_ms));
+                if node.role.takes_writes() && log.store.flush_mode() == FlushMode::Sync {
+                    health.errors.push(format!("{what}, so sends time out: check the disk"));
+                } else {
+                    health.warnings.push(format!("{what}: check the disk"));
+                }
+            }
+            Some(SlowSync::Ended { took_ms }) => {
+                crate::sometimes!("health named a recent slow fsync");
+                health.warnings.push(format!(
+                    "an fsync took {:.1} s in the last ten minutes, longer than a send waits: check the disk",
+                    seconds(took_ms)
+                ));
+            }
+            None => {}
+        }
     }
 }
 

@@ -22,6 +22,9 @@ use crate::proto::QueueOffset;
 use crate::store::lite::LiteReadRequest;
 use crate::store::{Presence, StoreError, Wait};
 
+/// The size of its unsaved dead letters at which a task waits for them, before it reads the next message.
+const UNSAVED_BYTES: usize = 1 << 20;
+
 /// Moves a leased message to the dead-letter topic at its consumer's request. The dead letter is stored when this
 /// returns `Valid`.
 pub(crate) async fn give_up(
@@ -97,6 +100,13 @@ enum Copied {
     Never,
 }
 
+/// A dead letter that waits for the journal's append.
+struct Unsaved {
+    queue: QueueKey,
+    bytes: usize,
+    result: oneshot::Receiver<Result<(), BrokerError>>,
+}
+
 struct Mover {
     node: Arc<Node>,
     log: Arc<Log>,
@@ -110,38 +120,52 @@ impl Mover {
         Mover { node: Arc::clone(node), log: Arc::clone(log), tables: Arc::clone(tables), lane: lane.clone(), group }
     }
 
-    /// Spawns a task that dead-letters the messages one at a time, so that only one is in memory. The receiver gets the
-    /// last message's result.
+    /// Spawns a task that dead-letters the messages in order. Up to [`UNSAVED_BYTES`] of them share an append. The
+    /// receiver gets the first failure.
     fn spawn(self, dead_letterings: Vec<(QueueKey, DeadLettering)>) -> oneshot::Receiver<Result<(), BrokerError>> {
         let (done, result) = oneshot::channel();
         spawn(async move {
-            let mut last = Ok(());
+            let mut outcome = Ok(());
+            let mut unsaved = Vec::new();
             for (queue, dead_lettering) in dead_letterings {
-                last = self.move_one(&queue, dead_lettering).await;
+                outcome = outcome.and(self.begin_move(queue, dead_lettering, &mut unsaved).await);
+                if unsaved.iter().map(|letter| letter.bytes).sum::<usize>() >= UNSAVED_BYTES {
+                    outcome = outcome.and(self.finish_moves(std::mem::take(&mut unsaved)).await);
+                }
             }
-            let _ = done.send(last);
+            let _ = done.send(outcome.and(self.finish_moves(unsaved).await));
         });
         result
     }
 
-    async fn move_one(&self, queue: &QueueKey, dead_lettering: DeadLettering) -> Result<(), BrokerError> {
+    /// Queues a message's dead letter for the journal, and adds it to `unsaved`.
+    async fn begin_move(
+        &self,
+        queue: QueueKey,
+        dead_lettering: DeadLettering,
+        unsaved: &mut Vec<Unsaved>,
+    ) -> Result<(), BrokerError> {
         let Mover { node, tables, group, .. } = self;
         let (saved, result) = oneshot::channel();
-        match self.copy(queue, dead_lettering, saved).await {
-            Ok(Copied::Letter(letter)) => tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter)),
+        match self.copy(&queue, dead_lettering, saved).await {
+            Ok(Copied::Letter(letter)) => {
+                unsaved.push(Unsaved { queue, bytes: letter.record.len(), result });
+                tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter));
+                Ok(())
+            }
             Ok(Copied::NotYet) => {
                 crate::sometimes!("a dead letter waited for its message to be confirmed");
                 tables.ledgers.change(|book| book.end_dead_lettering(&dead_lettering, false, node.now()))?;
-                return Err(BrokerError::Overload);
+                Err(BrokerError::Overload)
             }
             Ok(Copied::Never) => {
                 tables.ledgers.change(|book| {
                     book.end_dead_lettering(&dead_lettering, false, node.now());
                     book.finish(dead_lettering.number, dead_lettering.offset, node.now());
                 })?;
-                let lost = Report::OpenMessagesLost { group: Arc::clone(group), queue: queue.clone(), count: 1 };
+                let lost = Report::OpenMessagesLost { group: Arc::clone(group), queue, count: 1 };
                 tables.submit(vec![Effect::Report(lost)]);
-                return tables.ledgers.saved().await;
+                tables.ledgers.saved().await
             }
             Err(error) => {
                 tables.ledgers.change(|book| book.end_dead_lettering(&dead_lettering, false, node.now()))?;
@@ -149,12 +173,23 @@ impl Mover {
                     group: Arc::clone(group),
                     why: error.to_string(),
                 })]);
-                return Err(error);
+                Err(error)
             }
         }
-        result.await.map_err(|_| Stopping)??;
-        node.count_dead_letter(Origin::consumed(group, &queue.topic), group);
-        Ok(())
+    }
+
+    /// Waits for the queued dead letters, and counts those that are stored.
+    async fn finish_moves(&self, unsaved: Vec<Unsaved>) -> Result<(), BrokerError> {
+        let Mover { node, group, .. } = self;
+        let mut outcome = Ok(());
+        for Unsaved { queue, result, .. } in unsaved {
+            let stored = result.await.map_err(|_| Stopping)?;
+            if stored.is_ok() {
+                node.count_dead_letter(Origin::consumed(group, &queue.topic), group);
+            }
+            outcome = outcome.and(stored);
+        }
+        outcome
     }
 
     async fn read(
@@ -198,7 +233,7 @@ impl Mover {
             (Presence::Unconfirmed, _) if !node.env.canary(Canary::PopUnconfirmedIsLost) => return Ok(Copied::NotYet),
             (Presence::Unconfirmed | Presence::Gone, _) => return Ok(Copied::Never),
         };
-        let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(Copied::Never) };
+        let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::VerifyRecord) else { return Ok(Copied::Never) };
         let reconsume_times = failures_of(group, &view).saturating_add(dead_lettering.attempts as i32);
         let origin = Origin::consumed(group, &from.topic);
         let DeadLetterRecord { bytes: record, queue, tags_code } =

@@ -185,8 +185,8 @@ impl Mover {
                     Err(StoreError::InBucket { .. }) if end > offsets.start => break,
                     Err(error) => return Err(error),
                 }
-                // Verify the CRC, so that a corrupt body is not copied under a new, valid checksum.
-                if !matches!(parse(&records[before..], BodyCrc::Verify), Ok(Parsed::Record(_))) {
+                // Verify the CRC, so that corrupt bytes are not copied under a new, valid checksum.
+                if !matches!(parse(&records[before..], BodyCrc::VerifyRecord), Ok(Parsed::Record(_))) {
                     tracing::warn!(topic = %queue.topic(), offset, "a retry is lost: expired or corrupt");
                     node.losses.add(Loss::Unacknowledged, &group, 1, node.now());
                     records.truncate(before);
@@ -221,7 +221,7 @@ impl Mover {
         let edits = [Edit::SetIfAbsent(properties::RETRY_TOPIC, origin), Edit::Remove(properties::DELAY)];
         let text = fitted(properties::edited(&text, &edits));
         let copy = NewRecord { queue_id: 0, store_host: node.advertised, ..NewRecord::copy_of(view, &topic, &text) };
-        let mut batch = AppendBatch::default();
+        let mut batch = AppendBatch { needs_sync: true, ..AppendBatch::default() };
         encode_record(&mut batch.bytes, &copy).map_err(|_| node.settings().send.illegal())?;
         batch.push(0, queue, log.store.tags_code(&topic, &text));
         Ok((view.queue_offset().0, batch))

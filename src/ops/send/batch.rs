@@ -191,12 +191,7 @@ impl<R: ReplyToken> SendBatch<R> {
             edits: &edits,
         };
         let start = self.records.bytes.len();
-        let size = encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
-        // Check a cheap upper bound of the properties' length first. Few records exceed it and need the exact length.
-        let most = plan.target.properties_max();
-        if size - record.body.len() > most && properties::edited(record.properties, record.edits).len() > most {
-            return Err(settings.send.illegal());
-        }
+        encode(&mut self.records.bytes, settings, &record, plan.target.properties_max())?;
         let item = self.records.push(start, queue, tags_code(plan.entry_code));
         item.keys = Some(key_hashes(target, Some(made), plan.keys));
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
@@ -233,6 +228,7 @@ impl<R: ReplyToken> SendBatch<R> {
         let as_sent = self.records.bytes.len() + request.body.len();
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
         let hasher = KeyHasher::new(plan.topic);
+        let properties_max = Target::Asked { topic: plan.topic, queue_id: plan.queue_id }.properties_max();
         for item in batch::items(request.body) {
             let item = item.map_err(|error| BrokerError::BatchBody { what: error.to_string() })?;
             settings.send.check_body(item.body)?;
@@ -262,7 +258,7 @@ impl<R: ReplyToken> SendBatch<R> {
                 false => None,
             };
             let start = self.records.bytes.len();
-            encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
+            encode(&mut self.records.bytes, settings, &record, properties_max)?;
             if self.records.bytes.len() > as_sent + BATCH_GROWTH_MAX {
                 let what = "with the header's properties in each item the batch grows by more than 16 MiB";
                 return Err(BrokerError::Unstorable { what });
@@ -273,6 +269,9 @@ impl<R: ReplyToken> SendBatch<R> {
             if node.env.canary(Canary::BatchItemsUnindexed) {
                 item.keys = Some(KeyHashes::new());
             }
+        }
+        if !node.env.canary(Canary::BatchesUnlinked) {
+            self.records.link(group);
         }
         if let Some(permit) = &mut self.permit {
             permit.overdraw(self.records.bytes.len().saturating_sub(as_sent));
@@ -292,6 +291,17 @@ impl<R: ReplyToken> SendBatch<R> {
         }
         start..self.unique_keys.len()
     }
+}
+
+/// Appends a record to `out`, unless its properties would have more than `most` bytes.
+#[inline]
+fn encode(out: &mut Vec<u8>, settings: &Settings, record: &NewRecord<'_>, most: usize) -> Result<(), BrokerError> {
+    let size = encode_record(out, record).map_err(|_| settings.send.illegal())?;
+    // Check a cheap upper bound of the properties' length first. Few records exceed it and need the exact length.
+    if size - record.body.len() > most && properties::edited(record.properties, record.edits).len() > most {
+        return Err(settings.send.illegal());
+    }
+    Ok(())
 }
 
 /// Refuses a send to a lite topic if it would exceed the limit on the number of lite topics, or if too many entries of

@@ -222,40 +222,22 @@ impl<R: ReplyToken> Sends<R> {
 }
 
 /// Whether a send is acknowledged without waiting for the fsync and replication, as its property `WAIT=false` asks.
-/// Some client libraries set that by mistake, so with automatic failover it takes effect only if the operator allows it
-/// (INV-FO-3).
+/// Some client libraries set that by mistake, so it takes effect only if the operator allows it (INV-FO-3).
 #[inline]
-fn skips_wait(
-    Writer { node, log, tables, quorum, .. }: &Writer<'_>,
-    settings: &Settings,
-    message: &Message<'_>,
-) -> bool {
+fn skips_wait(Writer { node, log, quorum, .. }: &Writer<'_>, settings: &Settings, message: &Message<'_>) -> bool {
     let find = |name| properties::find(message.request.properties, name);
-    let others_wait = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
-    if !others_wait || !find(properties::WAIT).is_some_and(properties::is_false) {
-        return false;
-    }
+    let asks_to_skip = || {
+        let others_wait = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
+        others_wait && find(properties::WAIT).is_some_and(properties::is_false)
+    };
     // A half message always waits, because the producer runs its local transaction trusting that the message is
     // durable.
-    if find(properties::TRANSACTION_PREPARED).is_some() {
-        crate::sometimes!("a half message waited in spite of WAIT=false");
-        return false;
-    }
-    if settings.extra.allow_unconfirmed_sends {
-        return true;
-    }
-    if node.member().is_some() && !node.env.canary(Canary::ClientChoosesDurability) {
-        crate::sometimes!("a send waited for the in-sync set in spite of WAIT=false");
-        return false;
-    }
-    let group = message.producer_group;
-    if tables.unconfirmed_sends().add(group, 1, node.now()) {
-        tracing::warn!(
-            group = format!("{group:.255}"),
-            "a producer sends with WAIT=false, so its messages are acknowledged before their fsync or replication"
-        );
-    }
-    true
+    let is_half = || find(properties::TRANSACTION_PREPARED).is_some();
+    crate::sometimes!(asks_to_skip() && is_half(), "a half message waited in spite of WAIT=false");
+
+    let is_allowed = settings.extra.allow_unconfirmed_sends || node.env.canary(Canary::ClientChoosesDurability);
+    crate::sometimes!(!is_allowed && asks_to_skip(), "a send waited in spite of WAIT=false");
+    is_allowed && asks_to_skip() && !is_half()
 }
 
 /// Records a refused one-way send in the log, the metrics and the health report, because its producer gets no response.

@@ -47,6 +47,7 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
     let mut batch = SendBatch { permit: Some(permit), ..SendBatch::default() };
     let mut effects = Vec::new();
     let topic = message.request.topic;
+    batch.records.needs_sync = names::is_retry_topic(topic);
     let creator =
         caller.filter(|_| !names::is_retry_topic(topic) && writer.tables.topic_directory.get(topic).is_none());
     let user = caller.and_then(Caller::ordinary_user);
@@ -60,7 +61,7 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
     Ok(Box::pin(async move {
         let saved = saved.await;
         let appended = appended?;
-        saved.map_err(|what| BrokerError::StoreFailed {
+        saved.map_err(|what| BrokerError::OutcomeUnknown {
             what: format!("{what}; the message may or may not be stored"),
         })?;
         Ok(Finished { submitted, appended: appended.await.ok() })

@@ -99,7 +99,7 @@ fn sent<'a, R>(
     durability: Durability,
     unique_key: &'a str,
 ) -> Result<Sent<'a>, BrokerError> {
-    let unknown = |what| BrokerError::StoreFailed { what: format!("{what}: the message may or may not be stored") };
+    let unknown = |what| BrokerError::OutcomeUnknown { what: format!("{what}: the message may or may not be stored") };
     if durability == Durability::SyncFailed {
         return Err(unknown("the fsync of the commit log failed"));
     }

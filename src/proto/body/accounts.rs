@@ -54,6 +54,22 @@ pub(crate) struct BroadcastReuse {
     pub followers: Vec<u32>,
 }
 
+/// Entries of the table of offsets, by `topic@group`.
+pub(crate) type OffsetEntries = BTreeMap<String, OffsetEntry>;
+
+/// All that [`StoredOffsets`] has of one group in one topic. It is empty if they were deleted.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct OffsetEntry {
+    /// The committed offsets, by queue id.
+    pub offsets: BTreeMap<i32, i64>,
+    /// The targets of pending resets, by queue id.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub resets: BTreeMap<i32, i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accounts: Option<StoredAccounts>,
+}
+
 /// `consumerOffset.json`: a [`ConsumerOffsetSerializeWrapper`] with two more keys, which other brokers ignore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "Fields")]
@@ -62,6 +78,20 @@ pub(crate) struct StoredOffsets {
     pub accounts: AccountTable,
     /// A slave or a backup has written the file, so consumers may have read more of the log than this store holds.
     pub is_copy: bool,
+}
+
+impl StoredOffsets {
+    /// Replaces the entry `topic@group`.
+    pub(crate) fn put(&mut self, key: String, OffsetEntry { offsets, resets, accounts }: OffsetEntry) {
+        for (table, queues) in [(&mut self.offsets.offset_table, offsets), (&mut self.offsets.reset_table, resets)] {
+            table.remove(&key);
+            if !queues.is_empty() {
+                table.insert(key.clone(), queues);
+            }
+        }
+        self.accounts.remove(&key);
+        self.accounts.extend(accounts.map(|accounts| (key, accounts)));
+    }
 }
 
 /// [`StoredOffsets`] as it is read: one JSON object.

@@ -58,6 +58,9 @@ pub struct DelayOffsetSerializeWrapper {
     pub data_version: Option<DataVersion>,
     /// The next offset to deliver by delay level, counted from 1.
     pub offset_table: BTreeMap<i32, i64>,
+    /// `offset_table` counts the deliveries below this position of the commit log, and no others. Only metaq writes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counted_to: Option<u64>,
 }
 
 /// Body of RESET_CONSUMER_CLIENT_OFFSET (220) to Java and Go clients, and the response to INVOKE_BROKER_TO_RESET_OFFSET

@@ -7,7 +7,7 @@ use super::{batch, encode_record, patch_offsets, NewRecord};
 
 /// Checks that the bytes parse as a record or a filler, or fail, and that a record survives re-encoding.
 pub fn record(bytes: &[u8]) {
-    for crc in [BodyCrc::Verify, BodyCrc::Trust] {
+    for crc in [BodyCrc::VerifyRecord, BodyCrc::Verify, BodyCrc::Trust] {
         match record::parse(bytes, crc) {
             Ok(Parsed::Record(view)) => record_survives(&view),
             Ok(Parsed::Blank { size }) => assert!(size as usize <= bytes.len()),
@@ -30,7 +30,7 @@ fn record_survives(view: &RecordView<'_>) {
     let Ok(Parsed::Record(copy)) = record::parse(&again, BodyCrc::Verify) else {
         panic!("a record just written is not one");
     };
-    assert_eq!((copy.topic(), copy.properties(), copy.body()), (topic, properties, view.body()));
+    assert_eq!((copy.topic(), copy.properties_bytes(), copy.body()), (topic, properties.as_bytes(), view.body()));
     assert_eq!((copy.queue_id(), copy.flag(), copy.sys_flag()), (view.queue_id(), view.flag(), view.sys_flag()));
     assert_eq!((copy.born_host(), copy.store_host()), (view.born_host(), view.store_host()));
     assert_eq!((copy.born_timestamp(), copy.store_timestamp()), (view.born_timestamp(), view.store_timestamp()));

@@ -61,6 +61,14 @@ pub(crate) fn is_marked(record: &[u8]) -> bool {
     record.last_chunk::<{ MARK.len() }>().is_some_and(|end| end.starts_with(&MARK.as_bytes()[..=INCARNATION.len()]))
 }
 
+/// Like [`is_marked`], but one byte of the mark may be corrupt.
+#[inline]
+pub(super) fn is_nearly_marked(record: &[u8]) -> bool {
+    let name = &MARK.as_bytes()[..=INCARNATION.len()];
+    let differences = |end: &[u8; MARK.len()]| end.iter().zip(name).filter(|(found, own)| found != own).count();
+    record.last_chunk().is_some_and(|end| differences(end) <= 1)
+}
+
 /// The record's place in its lite topic. `None` if it has none, or is a copy in another topic, such as a dead letter.
 pub(crate) fn place_of<'a>(record: &RecordView<'a>) -> Option<LitePlace<'a>> {
     let (rest, incarnation) = last_number(record.properties_bytes(), INCARNATION)?;
@@ -90,13 +98,6 @@ pub(crate) fn fill(record: &mut [u8], incarnation: u64, offset: u64) {
         record[end - DIGITS..end].fill(b'0');
         record[end - digits.len()..end].copy_from_slice(digits);
     }
-}
-
-/// Copies the numbers that [`fill`] has written from one copy of a record to another.
-pub(crate) fn copy_numbers(filled: &[u8], record: &mut [u8]) {
-    let offset_end = record.len() - 1 - MARK.len();
-    let start = offset_end - DIGITS;
-    record[start..].copy_from_slice(&filled[start..]);
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ pub mod properties;
 pub mod recall_handle;
 pub(crate) mod receipt;
 pub mod record;
+pub mod seal;
 pub mod sys_flag;
 pub mod system;
 pub mod unique_key;

@@ -107,7 +107,7 @@ pub const INNER_MULTI_DISPATCH: &str = "INNER_MULTI_DISPATCH";
 pub const INNER_MULTI_QUEUE_OFFSET: &str = "INNER_MULTI_QUEUE_OFFSET";
 /// Namespace of the sender.
 pub const INSTANCE_ID: &str = "INSTANCE_ID";
-/// A CRC over the whole record. Brokers with `enabledAppendPropCRC` append it as the last property.
+/// A CRC over the whole record. It is part of a stored record's [seal](super::seal).
 pub const CRC32: &str = "__CRC32#";
 
 /// The pairs of a text in order, repeated names included.

@@ -22,6 +22,7 @@
 //!
 //! All big-endian, no alignment: the next record starts at once.
 
+use super::seal::{self, Seal};
 use super::sys_flag;
 use super::view::i32_at;
 pub use super::view::RecordView;
@@ -77,10 +78,14 @@ pub fn body_crc(body: &[u8]) -> u32 {
     crc32fast::hash(body) & 0x7FFF_FFFF
 }
 
-/// Whether [`parse`] recomputes the body's CRC.
+/// Which CRCs [`parse`] recomputes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BodyCrc {
-    /// A body that differs from its CRC is an error. Zero is a CRC like any other.
+    /// For a record as it is stored: any byte that differs from its [seal](super::seal) is an error. A record without
+    /// one is checked as with [`BodyCrc::Verify`].
+    VerifyRecord,
+    /// A body that differs from its CRC is an error. Zero is a CRC like any other. Use this for delivered records,
+    /// whose store host and reconsumeTimes a broker may have changed.
     Verify,
     /// The CRC is not checked.
     Trust,
@@ -144,8 +149,8 @@ pub enum RecordError {
         /// Bytes of the fields.
         computed: usize,
     },
-    /// The record CRC among the properties is missing or wrong.
-    #[error("the record's own crc property is missing or wrong")]
+    /// The CRC over the whole record is wrong, or is required and missing.
+    #[error("record crc mismatch: the header, topic or properties do not match the property __CRC32#")]
     PropertyCrc,
 }
 
@@ -190,12 +195,8 @@ fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<Rec
     let mut rest = Cursor { bytes, at: BORN_HOST_AT + born + 8 + store + 4 + 8 };
     let length = rest.length(4, "body")?;
     let body = rest.take(length, "body")?;
-    if crc == BodyCrc::Verify && !body.is_empty() {
-        let stored = i32_at(bytes, BODY_CRC_AT) as u32;
-        let computed = body_crc(body);
-        if stored != computed {
-            return Err(RecordError::BodyCrc { stored, computed });
-        }
+    if crc == BodyCrc::Verify {
+        check_body(bytes, body)?;
     }
     let length = rest.length(if magic == MAGIC_V1 { 1 } else { 2 }, "topic")?;
     let topic = rest.take(length, "topic")?;
@@ -204,7 +205,26 @@ fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<Rec
     if rest.at != bytes.len() {
         return Err(RecordError::TotalSize { total_size, computed: rest.at });
     }
-    Ok(RecordView { bytes, body, topic, properties })
+    let view = RecordView { bytes, body, topic, properties };
+    if crc == BodyCrc::VerifyRecord {
+        match seal::check(&view) {
+            // The seal covers the body too.
+            Seal::Intact => {}
+            Seal::Absent => check_body(bytes, body)?,
+            Seal::Broken => return check_body(bytes, body).and(Err(RecordError::PropertyCrc)),
+        }
+    }
+    Ok(view)
+}
+
+#[inline]
+fn check_body(record: &[u8], body: &[u8]) -> Result<(), RecordError> {
+    let stored = i32_at(record, BODY_CRC_AT) as u32;
+    let computed = body_crc(body);
+    if stored != computed && !body.is_empty() {
+        return Err(RecordError::BodyCrc { stored, computed });
+    }
+    Ok(())
 }
 
 /// All records in `bytes`, up to its end or the first error, which is yielded last.

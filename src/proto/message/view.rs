@@ -7,6 +7,7 @@ use super::record::{
     body_crc, host_sizes, store_timestamp_at, RecordError, BODY_CRC_AT, BORN_HOST_AT, BORN_TIMESTAMP_AT, FLAG_AT,
     HOST_V4_SIZE, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_ID_AT, QUEUE_OFFSET_AT, SYS_FLAG_AT,
 };
+use super::seal;
 use crate::env::Millis;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
@@ -110,18 +111,22 @@ impl<'a> RecordView<'a> {
         self.topic
     }
 
-    /// The properties, for [`super::properties`]. Bytes that are not UTF-8 read as U+FFFD.
+    /// The message's properties, for [`super::properties`]. The record's [seal](super::seal) is left out, so that it is
+    /// neither shown nor copied. Bytes that are not UTF-8 read as U+FFFD.
     pub fn properties(&self) -> Cow<'a, str> {
-        text(self.properties)
+        match seal::strip(self) {
+            Cow::Borrowed(bytes) => text(bytes),
+            Cow::Owned(bytes) => Cow::Owned(text(&bytes).into_owned()),
+        }
     }
 
-    /// The properties' bytes.
+    /// The properties' bytes as they are stored, with the seal.
     pub fn properties_bytes(&self) -> &'a [u8] {
         self.properties
     }
 
-    /// Checks the CRC over the whole record that brokers with `enabledAppendPropCRC` keep as the last property: ten
-    /// decimal digits, the least significant first. metaq reads it where asked to and never writes it.
+    /// Requires a CRC over the whole record as the last property, as RocketMQ does with `forceVerifyPropCRC`: ten
+    /// decimal digits, the least significant first.
     pub fn check_property_crc(&self) -> Result<(), RecordError> {
         const TRAILER: usize = b"__CRC32#".len() + 1 + 10 + 1;
         let covered = self.bytes.len().saturating_sub(TRAILER);

@@ -34,6 +34,8 @@ pub(crate) enum Reason {
     LiteNotSubscribed,
     /// The master has made a change, and its in-sync set has not saved it in time.
     NotConfirmed,
+    /// The request's record may be in the log, but its fsync or replication is not confirmed.
+    OutcomeUnknown,
     /// Other slaves may have acknowledged messages that the slave to be promoted lacks.
     UnsafePromotion,
     /// The broker's replica group was retired.
@@ -42,7 +44,7 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// The names on the wire. They never change, and docs/compatibility.md lists them.
-    pub(crate) const NAMES: [(Reason, &'static str); 15] = [
+    pub(crate) const NAMES: [(Reason, &'static str); 16] = [
         (Reason::Unauthenticated, "UNAUTHENTICATED"),
         (Reason::LacksRight, "LACKS_RIGHT"),
         (Reason::NoRights, "NO_RIGHTS"),
@@ -56,6 +58,7 @@ impl Reason {
         (Reason::WrongLiteParent, "WRONG_LITE_PARENT"),
         (Reason::LiteNotSubscribed, "LITE_NOT_SUBSCRIBED"),
         (Reason::NotConfirmed, "NOT_CONFIRMED"),
+        (Reason::OutcomeUnknown, "OUTCOME_UNKNOWN"),
         (Reason::UnsafePromotion, "UNSAFE_PROMOTION"),
         (Reason::GroupRetired, "GROUP_RETIRED"),
     ];

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::report::{CheckReport, Severity};
 use crate::env::{Disk, File, OpenMode};
 use crate::proto::message::record::{parse, BodyCrc, Parsed, RecordError, RecordView, BLANK_SIZE};
+use crate::proto::message::seal::{self, Seal};
 use crate::proto::PhysicalOffset;
 
 /// Bytes read at once.
@@ -182,6 +183,7 @@ impl LogReader {
             error,
             RecordError::Magic { .. }
                 | RecordError::BodyCrc { .. }
+                | RecordError::PropertyCrc
                 | RecordError::Length { .. }
                 | RecordError::TotalSize { .. }
         );
@@ -229,7 +231,7 @@ impl LogReader {
         };
         let available = left.min(RECORD_MAX as u64) as usize;
         let bytes = self.bytes(number, at, size.min(available))?;
-        Ok(parse(bytes, BodyCrc::Verify))
+        Ok(parse(bytes, BodyCrc::VerifyRecord))
     }
 
     fn bytes(&mut self, number: usize, at: u64, len: usize) -> io::Result<&[u8]> {
@@ -271,8 +273,8 @@ fn check_record(view: &RecordView<'_>, at: u64, property_crc: bool) -> Result<()
     if view.body().is_empty() && view.body_crc() != 0 {
         return Err("the crc of an empty body is not 0".to_string());
     }
-    if property_crc {
-        view.check_property_crc().map_err(|error| error.to_string())?;
+    if property_crc && seal::check(view) != Seal::Intact && view.check_property_crc().is_err() {
+        return Err("the record's own crc property is missing or wrong".to_string());
     }
     Ok(())
 }

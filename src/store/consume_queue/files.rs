@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,10 +10,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
-use crate::env::{BoxFuture, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
+use crate::env::{BoxFuture, Canaries, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
 use crate::store::cold::Wait;
 use crate::store::error::{at_path, is_out_of_descriptors, Unreadable};
 use crate::store::paths;
+use crate::store::rewrite::rewrite;
 
 /// Reads and writes consume queue files, addressed by byte position within a queue. Keeps a bounded number of them
 /// open, and tracks which need an fsync.
@@ -150,6 +152,15 @@ impl QueueFiles {
             bytes = later;
         }
         Ok(())
+    }
+
+    /// [`rewrite`]s the part of a queue's `bytes` that lies in the file that begins at `base`.
+    pub(crate) fn rewrite(&self, queue: &ConsumeQueue, base: u64, bytes: &Range<u64>) -> io::Result<()> {
+        let within = bytes.start.saturating_sub(base)..bytes.end.saturating_sub(base).min(self.file_size);
+        if within.is_empty() {
+            return Ok(());
+        }
+        rewrite(&*self.open(queue, base, true)?, within, &Canaries::default()).map_err(at_path(&self.path(queue, base)))
     }
 
     /// Truncates a queue at byte `end`: removes later files, and zeroes the rest of the file that holds `end`.

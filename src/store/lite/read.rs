@@ -145,7 +145,7 @@ impl Store {
         if !read.map_err(StoreError::io("read the commit log"))? {
             return Ok(false);
         }
-        let place = match parse(&out[start..], BodyCrc::Verify) {
+        let place = match parse(&out[start..], BodyCrc::VerifyRecord) {
             Ok(Parsed::Record(record)) => lite::place_of(&record),
             _ => None,
         };

@@ -8,7 +8,8 @@ use super::report::Repair;
 use super::scan::{Bad, Scanner, Stop};
 use super::{LogOwner, Recovery};
 use crate::env::{Canary, Millis};
-use crate::proto::message::record::{BodyCrc, RecordView};
+use crate::proto::message::record::{self, BodyCrc, RecordView};
+use crate::proto::message::seal;
 use crate::proto::PhysicalOffset;
 use crate::store::derive;
 
@@ -25,7 +26,53 @@ pub(super) struct LogEnd {
     pub unsynced_from: Option<u64>,
 }
 
-/// Scans the log from the position in `plan` to its end, and replays each record into its consume queue.
+impl LogEnd {
+    /// Counts a record as part of the log, and replays it into its consume queue.
+    fn keep(&mut self, recovery: &Recovery<'_>, replays: &mut Replays, record: &RecordView<'_>) -> io::Result<()> {
+        let at = record.physical_offset().0;
+        self.records += 1;
+        self.last = Some((at, record.store_timestamp()));
+        // A record with the checkpoint's exact timestamp may have been appended after the fsync.
+        if self.unsynced_from.is_none() && record.store_timestamp() >= recovery.checkpoint.physic_msg_timestamp {
+            self.unsynced_from = Some(at);
+        }
+        replay_record(recovery, replays, at, record)
+    }
+}
+
+/// The first records of a batch whose last one the scan has not reached yet.
+#[derive(Default)]
+struct OpenBatch {
+    at: u64,
+    bytes: Vec<u8>,
+}
+
+impl OpenBatch {
+    fn is_empty(&self) -> bool {
+        self.bytes.is_empty()
+    }
+
+    fn ends_at(&self, at: u64) -> bool {
+        !self.is_empty() && self.at + self.bytes.len() as u64 == at
+    }
+
+    fn add(&mut self, record: &RecordView<'_>) {
+        if self.is_empty() {
+            self.at = record.physical_offset().0;
+        }
+        self.bytes.extend_from_slice(record.bytes());
+    }
+
+    /// Passes the records to `keep`, and forgets them.
+    fn close(&mut self, mut keep: impl FnMut(&RecordView<'_>) -> io::Result<()>) -> io::Result<()> {
+        record::iterate(&self.bytes, BodyCrc::Trust).flatten().try_for_each(|record| keep(&record))?;
+        self.bytes.clear();
+        Ok(())
+    }
+}
+
+/// Scans the log from the position in `plan` to its end, and replays each record into its consume queue. The log ends
+/// before a batch that a crash has left incomplete.
 pub(super) fn read(
     recovery: &Recovery<'_>,
     plan: &Plan,
@@ -35,17 +82,33 @@ pub(super) fn read(
     let mut end = LogEnd { at: plan.read_from, dirty: false, records: 0, last: None, unsynced_from: None };
     let trusting = recovery.env.canary(Canary::TrustFileLength);
     let verify_from = if trusting || recovery.env.canary(Canary::SkipChecksums) { u64::MAX } else { plan.verify_from };
+    let mut batch = OpenBatch::default();
     loop {
         let blind = recovery.env.canary(Canary::TornPropertiesKept);
         let stop = Scanner::new(&recovery.segments).blind_to_tears(blind).walk(end.at, verify_from, |at, record| {
-            end.records += 1;
-            end.last = Some((at, record.store_timestamp()));
-            // A record with the checkpoint's exact timestamp may have been appended after the fsync.
-            if end.unsynced_from.is_none() && record.store_timestamp() >= recovery.checkpoint.physic_msg_timestamp {
-                end.unsynced_from = Some(at);
+            let is_open = seal::is_continued(record) && !was_synced(recovery, plan, record);
+            if !is_open || !batch.ends_at(at) {
+                batch.close(|record| end.keep(recovery, replays, record))?;
             }
-            replay_record(recovery, replays, at, record)
+            if is_open {
+                batch.add(record);
+                return Ok(());
+            }
+            end.keep(recovery, replays, record)
         })?;
+        let resumed = match &stop {
+            Stop::Bad { at, bad } if !trusting => resume(recovery, plan, *at, bad)?,
+            _ => None,
+        };
+        if resumed.is_none() && matches!(stop, Stop::Bad { at, .. } if batch.ends_at(at)) {
+            crate::sometimes!("recovery cut an incomplete batch");
+            end.at = batch.at;
+            end.dirty = true;
+            let what = "a crash interrupted the write of this batch".to_owned();
+            repairs.push(Repair::TailCut { at: PhysicalOffset(batch.at), what });
+            return Ok(end);
+        }
+        batch.close(|record| end.keep(recovery, replays, record))?;
         match stop {
             Stop::EndOfFiles { at } => {
                 end.at = at;
@@ -55,7 +118,7 @@ pub(super) fn read(
                 end.at = recovery.segments.last().map_or(at, |last| last.end());
                 return Ok(end);
             }
-            Stop::Bad { at, bad } => match resume(recovery, plan, at, &bad)? {
+            Stop::Bad { at, bad } => match resumed {
                 Some(resumed) => {
                     crate::sometimes!("recovery kept synced records behind a corrupt one");
                     let at = PhysicalOffset(at);
@@ -78,6 +141,14 @@ pub(super) fn read(
             },
         }
     }
+}
+
+/// Whether `record` is known to have been fsynced. Consumers may have seen it then, so it stays even if the rest of its
+/// batch is missing.
+fn was_synced(recovery: &Recovery<'_>, plan: &Plan, record: &RecordView<'_>) -> bool {
+    recovery.exit == Exit::Clean
+        || record.physical_offset().0 < plan.verify_from.max(recovery.checkpoint.confirmed().0)
+        || record.store_timestamp() < recovery.checkpoint.physic_msg_timestamp
 }
 
 /// Replays a record into its consume queue.
@@ -132,7 +203,7 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
     if is_written {
         let next = scanner.next_record(at)?;
         if next < next_segment {
-            let record = scanner.record_at(next, BodyCrc::Verify)?;
+            let record = scanner.record_at(next, BodyCrc::VerifyRecord)?;
             return Ok(record.is_some_and(|record| is_synced(&record)).then_some(next));
         }
     }
@@ -141,7 +212,7 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
         true => next_segment,
         false => scanner.next_record(next_segment)?,
     };
-    let Some(first) = scanner.record_at(whole, BodyCrc::Verify)? else { return Ok(None) };
+    let Some(first) = scanner.record_at(whole, BodyCrc::VerifyRecord)? else { return Ok(None) };
     Ok(is_synced(&first).then_some(next_segment))
 }
 
@@ -154,7 +225,7 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
 fn confirmed_behind_zeros(recovery: &Recovery<'_>, scanner: &mut Scanner<'_>, mut at: u64) -> io::Result<Option<u64>> {
     let limit = recovery.checkpoint.confirmed().0.min(recovery.log_range().1);
     while at < limit {
-        if let Some(record) = scanner.record_at(at, BodyCrc::Verify)? {
+        if let Some(record) = scanner.record_at(at, BodyCrc::VerifyRecord)? {
             // RocketMQ also confirms records that it has not fsynced, so check the store time too.
             let is_synced =
                 recovery.exit == Exit::Clean || record.store_timestamp() <= recovery.checkpoint.physic_msg_timestamp;

@@ -304,7 +304,7 @@ impl Recovery<'_> {
         let vouched = self.checkpoint.min_timestamp();
         for segment in self.segments.iter().rev() {
             let mut scanner = Scanner::new(&self.segments);
-            if let Some(first) = scanner.record_at(segment.base(), BodyCrc::Verify)? {
+            if let Some(first) = scanner.record_at(segment.base(), BodyCrc::VerifyRecord)? {
                 let stored = first.store_timestamp();
                 if stored != Millis(0) && stored <= vouched {
                     return Ok(segment.base());
@@ -340,7 +340,8 @@ impl Recovery<'_> {
             // failed fsync the kernel even treats such pages as clean, so they are written again before the fsync.
             let from = end.unsynced_from.unwrap_or(end.at);
             for segment in self.segments.iter().filter(|segment| segment.end() > from) {
-                let rewritten = segment.rewrite(from.max(segment.base()), end.at.min(segment.end()));
+                let rewritten =
+                    segment.rewrite(from.max(segment.base()), end.at.min(segment.end()), &self.env.canaries());
                 rewritten.map_err(OpenError::io("rewrite the tail of", segment.path()))?;
             }
             for segment in self.segments.iter().filter(|segment| segment.end() > plan.verify_from) {

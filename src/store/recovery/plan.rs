@@ -32,7 +32,7 @@ pub(super) struct Facts {
 pub(super) struct Plan {
     /// Records from here on are read and get their queue entries.
     pub read_from: u64,
-    /// From this position on, body CRCs are verified, and an invalid record may be the log's end. An invalid record
+    /// From this position on, CRCs are verified, and an invalid record may be the log's end. An invalid record
     /// before it was once fsynced, so it is corruption, and later records are kept.
     pub verify_from: u64,
 }

@@ -52,6 +52,8 @@ pub(super) struct QueueReplay {
     /// Encoded entries, from offset `piece_at` on, that are still to be compared with the files and written.
     piece: Vec<u8>,
     piece_at: u64,
+    /// The lowest offset whose entry the replay has written.
+    written_from: u64,
     replaced: u64,
     /// Whether a write has failed for lack of space. The remaining entries then stay in memory.
     disk_full: bool,
@@ -87,6 +89,7 @@ impl QueueReplay {
             exit,
             piece: Vec::new(),
             piece_at: 0,
+            written_from: u64::MAX,
             replaced: 0,
             disk_full: false,
             lacks_first_file: false,
@@ -342,6 +345,9 @@ impl QueueReplay {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
         }
+        if self.exit == Exit::Unclean {
+            self.rewrite_entries(files)?;
+        }
         self.extent.min = self.first_at_or_above(files, log_min)?;
         self.remove_strays(files)?;
         let queue = self.name();
@@ -362,6 +368,16 @@ impl QueueReplay {
         self.queue.publish(next);
         let unwritten = (!waiting.is_empty()).then_some(self.queue);
         Ok(Finished { repairs: self.repairs, unwritten })
+    }
+
+    /// Moves the replayed entries to new pages, since a failed fsync may have touched the ones that they were written to.
+    fn rewrite_entries(&self, files: &QueueFiles) -> io::Result<()> {
+        let written = self.written_from.saturating_mul(UNIT)..self.extent.next * UNIT;
+        match self.bases.iter().try_for_each(|base| files.rewrite(&self.queue, *base, &written)) {
+            // The store must open on a full disk. Only a copy-on-write one needs space here, and it keeps no failed pages.
+            Err(error) if is_out_of_space(&error) => Ok(()),
+            rewritten => rewritten,
+        }
     }
 
     /// Removes expired queue files that a gap separates from the later ones. A power cut can undo the deletion of one
@@ -420,6 +436,7 @@ impl QueueReplay {
                 }
                 written => written?,
             }
+            self.written_from = self.written_from.min(self.piece_at);
         }
         let first = files.base(at);
         let last = files.base(at + self.piece.len() as u64 - 1);

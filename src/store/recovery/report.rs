@@ -46,7 +46,7 @@ pub enum Repair {
     },
     /// A segment file after the log's end was removed.
     SegmentRemoved { path: PathBuf },
-    /// The log ended with an incomplete record, which was truncated.
+    /// The log ended with an incomplete record or batch, which was truncated.
     TailCut {
         /// The log's end after the truncation.
         at: PhysicalOffset,

@@ -5,6 +5,7 @@ use std::io;
 
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1, PHYSICAL_OFFSET_AT};
+use crate::proto::message::seal::{self, Seal};
 use crate::store::commit_log::Segments;
 use crate::store::error::Unreadable;
 use crate::store::segment::Segment;
@@ -79,7 +80,8 @@ impl<'a> Scanner<'a> {
     }
 
     /// Calls `visit` for every record from `at` on, across segments, until it finds invalid bytes or the files end.
-    /// From `verify_from` on, it verifies body CRCs and checks for torn writes.
+    /// From `verify_from` on, it verifies CRCs and checks for torn writes. Before that, it accepts a corrupt body, but
+    /// no corrupt fields: they would put the record into the wrong queue.
     pub(crate) fn walk(
         &mut self,
         mut at: u64,
@@ -88,12 +90,15 @@ impl<'a> Scanner<'a> {
     ) -> io::Result<Stop> {
         let finds_tears = self.finds_tears;
         while let Some(segment) = self.segments.find(at) {
-            let crc = if at >= verify_from { BodyCrc::Verify } else { BodyCrc::Trust };
+            let crc = if at >= verify_from { BodyCrc::VerifyRecord } else { BodyCrc::Trust };
             match self.parse_at(segment, at, crc)? {
                 Ok(Parsed::Record(record))
                     if finds_tears && at >= verify_from && is_torn(&record, at - segment.base()) =>
                 {
                     return Ok(Stop::Bad { at, bad: Bad::Torn });
+                }
+                Ok(Parsed::Record(record)) if at < verify_from && has_corrupt_fields(&record) => {
+                    return Ok(Stop::Bad { at, bad: Bad::Record(RecordError::PropertyCrc) });
                 }
                 Ok(Parsed::Record(record)) if record.physical_offset().0 == at => {
                     visit(at, &record)?;
@@ -127,7 +132,7 @@ impl<'a> Scanner<'a> {
     /// corrupt.
     pub(crate) fn behind(&mut self, at: u64) -> io::Result<Option<u64>> {
         let Some(segment) = self.segments.find(at) else { return Ok(Some(at)) };
-        Ok(match self.parse_at(segment, at, BodyCrc::Verify)? {
+        Ok(match self.parse_at(segment, at, BodyCrc::VerifyRecord)? {
             Ok(Parsed::Record(record)) if is_torn(&record, at - segment.base()) => None,
             Ok(Parsed::Record(record)) if record.physical_offset().0 == at => Some(at + u64::from(record.total_size())),
             Ok(Parsed::Blank { size }) if at + u64::from(size) == segment.end() => Some(segment.end()),
@@ -149,7 +154,7 @@ impl<'a> Scanner<'a> {
         for candidate in at + 1..limit.min(last + 1) {
             self.fill(segment, candidate, says.end)?;
             let says_so = self.bytes_at(candidate).get(says.clone()) == Some(&candidate.to_be_bytes()[..]);
-            if says_so && self.record_at(candidate, BodyCrc::Verify)?.is_some() {
+            if says_so && self.record_at(candidate, BodyCrc::VerifyRecord)?.is_some() {
                 return Ok(candidate);
             }
         }
@@ -186,8 +191,13 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Detects a torn write in a record's topic or properties, which no checksum covers: a sector that a power cut lost, or
-/// an end that was never written. `at` is where the record begins in its file.
+/// Whether a record is corrupt, but not in its body.
+fn has_corrupt_fields(record: &RecordView<'_>) -> bool {
+    seal::check(record) == Seal::Broken && parse(record.bytes(), BodyCrc::Verify).is_ok()
+}
+
+/// Detects a torn write in a record's topic or properties: a sector that a power cut lost, or an end that was never
+/// written. The seal cannot, since the tear may have taken it. `at` is where the record begins in its file.
 ///
 /// Files hold zeros before they are written, and a topic or properties never contain a zero byte, so zeros there reveal
 /// the tear. The parser detects a tear anywhere else: in the body by its checksum, and in the header or a length field

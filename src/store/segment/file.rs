@@ -73,6 +73,10 @@ impl SegmentFile {
         Ok(())
     }
 
+    pub(super) fn is_pinned(&self) -> bool {
+        self.pinned().is_some()
+    }
+
     pub(super) fn unpin(&self) {
         let pinned = self.pinned().take();
         if let Some(file) = pinned {

@@ -217,7 +217,7 @@ impl Restore<'_> {
                 let mut left = &content[..];
                 let fits = match has_pieces {
                     true => std::iter::from_fn(|| take_piece(&mut left)).try_for_each(&mut place),
-                    false => record::iterate(left, BodyCrc::Verify)
+                    false => record::iterate(left, BodyCrc::VerifyRecord)
                         .try_for_each(|record| place(record.ok().map(|it| (it.physical_offset().0, it.bytes()))?)),
                 };
                 fits.ok_or_else(|| flawed(Flaw::Corrupt("it belongs to another part of the log")))?;

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{Unit, UnitLog, UnitPosition, UNIT_SIZE};
-use crate::env::{Disk, File, OpenMode};
-use crate::store::error::at_path;
+use crate::env::{Canaries, Disk, File, OpenMode};
+use crate::store::error::{at_path, is_out_of_space};
 use crate::store::paths;
+use crate::store::rewrite::rewrite;
 
 /// The size of a timer log file: 95,000 entries.
 pub const FILE_SIZE: u64 = 95_000 * UNIT_SIZE as u64;
@@ -61,7 +62,25 @@ impl TimerLog {
         };
         log.written = log.end_of_files()?;
         log.cut(UnitPosition(log.written)).await?;
-        Ok(log)
+        match log.rewrite_newest().await {
+            // Retention needs the timer to make room. Only a copy-on-write disk needs space here, and it keeps no failed pages.
+            Err(error) if is_out_of_space(&error) => Ok(log),
+            rewritten => rewritten.map(|()| log),
+        }
+    }
+
+    /// Stores the newest units again. The last process's fsync of them may have failed.
+    async fn rewrite_newest(&mut self) -> io::Result<()> {
+        let mut from = self.written.saturating_sub(FILE_SIZE).max(self.begin);
+        while from < self.written {
+            let base = from - from % FILE_SIZE;
+            let to = self.written.min(base + FILE_SIZE);
+            let file = self.file(base)?;
+            rewrite(&*file, from - base..to - base, &Canaries::default()).map_err(at_path(&self.path(base)))?;
+            file.sync().await.map_err(at_path(&self.path(base)))?;
+            from = to;
+        }
+        Ok(())
     }
 
     /// Scans the files, and returns the position after the last valid entry.

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use super::{LogWriter, Unconfirmed};
 use crate::env::{Canary, Millis};
 use crate::proto::message::encode::{blank, patch_offsets};
-use crate::proto::message::lite;
 use crate::proto::message::record::{self, BLANK_SIZE, OVERHEAD_V1};
+use crate::proto::message::{lite, seal};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::batch::{AppendBatch, AppendItem, AppendResult, Stored};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
@@ -40,8 +40,8 @@ struct Run {
 }
 
 impl LogWriter {
-    /// Appends the items of `batch` from number `results.len()` on and adds a result for each. Offsets and store times
-    /// are patched into the batch's bytes. An item that is refused takes no offset; the others are stored all the same.
+    /// Appends the items of `batch` from number `results.len()` on and adds a result for each. Offsets, store times and
+    /// seals are patched into the batch's bytes. An item that is refused takes no offset; the others are stored all the same.
     ///
     /// When this returns, items with an `Ok` have been written; the caller may tell the client so at once under
     /// ASYNC_FLUSH, and under SYNC_FLUSH when the log is flushed up to [`Stored::end`].
@@ -125,6 +125,7 @@ impl LogWriter {
                 if lite::is_marked(record) {
                     self.lite_changes.extend(self.store.assign_lite(record).map(|change| (assigned.end.0, change)));
                 }
+                seal::fill(record);
                 results.push(Ok(assigned));
             }
             run.bytes.end += size as usize;

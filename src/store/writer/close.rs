@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use super::LogWriter;
-use crate::env::Millis;
+use crate::env::{offload, Millis};
 use crate::store::error::StoreError;
 use crate::store::paths;
 use crate::store::queue_table::QueueTable;
@@ -25,9 +25,10 @@ impl LogWriter {
         if let Some(poisoned) = self.store.state.poisoned() {
             return Err(poisoned);
         }
-        self.syncing = false;
+        self.syncing_to = None;
         if let Some(sync) = self.start_sync() {
-            self.finish_sync(sync.await)?;
+            let done = offload(&*self.store.env.disk, sync).await;
+            self.finish_sync(done)?;
         }
         self.write_all_queues().await?;
         let synced = self.close_index().await?;

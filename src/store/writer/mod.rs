@@ -14,7 +14,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 pub use append::Progress;
-pub use replicated::ReplicateError;
+pub use replicated::{ReplicateError, Split};
 pub use sync::SyncDone;
 pub use upkeep::JobDone;
 pub(crate) use upkeep::StateFiles;
@@ -58,8 +58,8 @@ pub struct LogWriter {
     joinable: usize,
     /// The changes that unconfirmed records have made to lite topics, each with its record's end, in log order.
     lite_changes: VecDeque<(u64, Change)>,
-    /// Whether a sync is running.
-    syncing: bool,
+    /// The position that the newest fsync covers, until that fsync has finished.
+    syncing_to: Option<u64>,
     /// The limit that replication sets on the confirmed position. Records above it are not yet on the slaves, or not
     /// yet confirmed by the master.
     confirm_limit: Option<u64>,
@@ -101,7 +101,7 @@ impl LogWriter {
             unconfirmed: VecDeque::new(),
             joinable: 0,
             lite_changes: VecDeque::new(),
-            syncing: false,
+            syncing_to: None,
             confirm_limit: None,
             following: false,
             deduplication: Deduplication::default(),

@@ -8,7 +8,7 @@
 //! Even then, a small `pwrite` costs a microsecond or more, and a copy into a mapped page a fifth of that. So small
 //! writes use the mapping, except under SYNC_FLUSH, where each fsync would write-protect the current page again. There
 //! the zeros help in another way: the file system marks a whole piece as written in one fsync, instead of each page in
-//! its own.
+//! its own. But the disk then writes the piece twice, so an fsync that has much to write anyway gets no zeros.
 //!
 //! A producer that waits for each response would pay for a new piece once in a hundred sends. So after a lone send, the
 //! writer prepares a smaller piece while the response is in flight.
@@ -35,8 +35,11 @@ const PIECE_OF_SMALL: u64 = 128 << 10;
 const PIECE_AHEAD: u64 = 16 << 10;
 /// The bytes of page cache that are prepared at once for large writes. Larger pieces measured no faster.
 const PIECE_OF_LARGE: u64 = 256 << 10;
-/// The bytes of page cache that are prepared at once under SYNC_FLUSH, where each piece slows down one fsync.
-const PIECE_OF_SYNCED: u64 = 1 << 20;
+/// The bytes of page cache that are prepared at once under SYNC_FLUSH. Each piece slows down one fsync, so larger ones
+/// lengthen the tail of the latency, and smaller ones lower the rate.
+const PIECE_OF_SYNCED: u64 = 256 << 10;
+/// Under SYNC_FLUSH, no pages are prepared while more bytes than this wait for an fsync.
+const UNSYNCED_WITH_ZEROS_MAX: u64 = 128 << 10;
 /// The bytes for which writeback is started at once.
 const WRITTEN_BACK: u64 = 512 << 10;
 /// How many bytes writeback stays behind the log's end. Most consumers have already read that far. The distance is not
@@ -55,10 +58,19 @@ pub(super) struct Pages {
     writes_in_place: bool,
 }
 
+/// How the log is fsynced, and how far.
+#[derive(Clone, Copy)]
+struct Flushing {
+    flush: FlushMode,
+    flushed: u64,
+    syncing: bool,
+}
+
 impl Pages {
     /// Writes `bytes` at position `at`, the log's end. While an fsync runs, no writeback is started, since the disk may
     /// be too slow for both.
-    fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flush: FlushMode, syncing: bool) -> io::Result<()> {
+    fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flushing: Flushing) -> io::Result<()> {
+        let Flushing { flush, flushed, syncing } = flushing;
         let base = segment.base();
         let end = at + bytes.len() as u64;
         if self.copy_on_write.is_none() {
@@ -66,7 +78,8 @@ impl Pages {
             self.copy_on_write = Some(file.is_copy_on_write());
             self.writes_in_place = file.writes_in_place();
         }
-        if self.copy_on_write == Some(true) {
+        let is_large_sync = flush == FlushMode::Sync && end - flushed > UNSYNCED_WITH_ZEROS_MAX;
+        if self.copy_on_write == Some(true) || is_large_sync {
             return segment.file()?.write_at(at - base, bytes);
         }
         let piece = match flush {
@@ -129,7 +142,9 @@ impl LogWriter {
     /// writes until it is reopened.
     pub(super) fn put(&mut self, action: &'static str, bytes: &[u8]) -> Result<(), StoreError> {
         let segment = self.active.as_ref().expect("a segment with the room");
-        let written = self.pages.write(segment, self.position, bytes, self.store.options.flush, self.syncing);
+        let flushing =
+            Flushing { flush: self.store.options.flush, flushed: self.store.log.flushed(), syncing: self.is_syncing() };
+        let written = self.pages.write(segment, self.position, bytes, flushing);
         written.map_err(at_path(segment.path())).map_err(|error| self.poison(action, error))?;
         self.position += bytes.len() as u64;
         Ok(())

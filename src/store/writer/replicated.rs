@@ -1,7 +1,8 @@
 //! Appends replicated bytes at a slave, at the same positions as at the master, and derives their consume queue
 //! entries.
 //!
-//! Only whole records are appended, so the log ends at a record here as it does everywhere else.
+//! Only whole records and whole batches are appended. So a slave never acknowledges half a batch, and has none when it
+//! becomes the master.
 
 use std::borrow::Cow;
 use std::sync::atomic::Ordering;
@@ -10,9 +11,9 @@ use std::sync::Arc;
 use super::LogWriter;
 use crate::env::invariant;
 use crate::proto::body::ExpiredQueues;
-use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
+use crate::proto::message::record::{self, BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
 use crate::proto::message::system::{is_internal_topic, TIER_TOPIC};
-use crate::proto::message::{lite, parse, properties};
+use crate::proto::message::{lite, parse, properties, seal};
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
@@ -21,6 +22,24 @@ use crate::store::{derive, paths};
 
 /// The highest queue offset whose byte position in the queue's files fits an `i64`.
 const NUMBER_MAX: u64 = i64::MAX as u64 / 20;
+
+/// Where a slave's log may end within a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Split {
+    Nowhere,
+    /// Only at this position, where the rest of a batch would never arrive.
+    At(PhysicalOffset),
+    /// After any record.
+    Anywhere,
+}
+
+impl Split {
+    /// Whether the log may end with `record`.
+    fn allows_end(self, record: &RecordView<'_>) -> bool {
+        let end = PhysicalOffset(record.physical_offset().0 + u64::from(record.total_size()));
+        !seal::is_continued(record) || self == Split::Anywhere || self == Split::At(end)
+    }
+}
 
 /// Why a master's bytes are not appended.
 #[derive(Debug, thiserror::Error)]
@@ -77,12 +96,23 @@ impl LogWriter {
         self.following
     }
 
-    /// Appends the complete records at the start of `bytes`, and returns their length. `at` is their position at the
-    /// master, and must be this log's end. The caller passes the remaining bytes again, with those that follow.
+    /// Appends the complete records and batches at the start of `bytes`, and returns their length. `at` is their
+    /// position at the master, and must be this log's end. The caller passes the remaining bytes again, with those that
+    /// follow.
     ///
     /// # Errors
-    /// On an invalid record, all records before it have already been appended.
+    /// On an invalid record, all records before its batch have already been appended.
     pub async fn append_replicated(&mut self, at: PhysicalOffset, bytes: &[u8]) -> Result<usize, ReplicateError> {
+        self.append_split(at, bytes, Split::Nowhere).await
+    }
+
+    /// Like [`LogWriter::append_replicated`], but appends the first records of a batch where `split` allows that.
+    pub(crate) async fn append_split(
+        &mut self,
+        at: PhysicalOffset,
+        bytes: &[u8],
+        split: Split,
+    ) -> Result<usize, ReplicateError> {
         if !self.following || at.0 != self.position {
             return Err(ReplicateError::Elsewhere { at, end: self.end() });
         }
@@ -93,7 +123,7 @@ impl LogWriter {
                 Some(refusal) => self.len_accepted_despite(refusal, &bytes[done..])?,
             };
             self.make_segment().await?;
-            let appended = self.append_in_segment(&bytes[done..][..len]).await;
+            let appended = self.append_in_segment(&bytes[done..][..len], split).await;
             self.publish();
             match appended? {
                 0 => break,
@@ -121,7 +151,7 @@ impl LogWriter {
             _ if self.store.waits_for_bucket() => Ok(bytes.len()),
             Ok(Parsed::Record(record)) if makes_room(&record) => {
                 crate::sometimes!("a full slave copied a record that makes room");
-                Ok(record.bytes().len())
+                Ok(batch_len(bytes))
             }
             Ok(Parsed::Record(_)) => Err(refusal),
             Ok(Parsed::Blank { size }) => Ok(bytes.len().min(size as usize)),
@@ -156,16 +186,18 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Appends whole records as far as the active segment goes.
-    async fn append_in_segment(&mut self, bytes: &[u8]) -> Result<usize, ReplicateError> {
+    /// Appends whole records and batches as far as the active segment goes.
+    async fn append_in_segment(&mut self, bytes: &[u8], split: Split) -> Result<usize, ReplicateError> {
         let Some(segment) = self.active.clone() else { return Ok(0) };
         let base = self.position;
         let mut len = 0;
         let mut records = Vec::new();
+        // The bytes and records up to the last place at which the log may end.
+        let mut whole = (0, 0);
         let mut wrong = None;
         while base + (len as u64) < segment.end() {
             let at = PhysicalOffset(base + len as u64);
-            match parse(&bytes[len..], BodyCrc::Verify) {
+            match parse(&bytes[len..], BodyCrc::VerifyRecord) {
                 Ok(Parsed::Record(record)) if record.physical_offset() == at => {
                     if at.0 + u64::from(record.total_size()) > segment.end() {
                         let segment_size = segment.end() - segment.base();
@@ -178,6 +210,9 @@ impl LogWriter {
                     }
                     len += record.bytes().len();
                     records.push(record);
+                    if split.allows_end(&record) {
+                        whole = (len, records.len());
+                    }
                 }
                 Ok(Parsed::Record(_)) => {
                     wrong = Some(ReplicateError::Damaged {
@@ -192,7 +227,10 @@ impl LogWriter {
                     wrong = Some(ReplicateError::FileSize { at, segment_size });
                     break;
                 }
-                Ok(Parsed::Blank { size }) => len += size as usize,
+                Ok(Parsed::Blank { size }) => {
+                    len += size as usize;
+                    whole = (len, records.len());
+                }
                 Err(RecordError::Truncated { total_size, .. }) if at.0 + total_size as u64 > segment.end() => {
                     let what = format!(
                         "it has {total_size} bytes and extends past the end of the segment; check that the master has \
@@ -209,7 +247,9 @@ impl LogWriter {
                 }
             }
         }
-        self.append_run(&bytes[..len], &records).await?;
+        crate::sometimes!(whole.0 < len, "a slave waited for the rest of a batch");
+        let (len, count) = whole;
+        self.append_run(&bytes[..len], &records[..count]).await?;
         wrong.map_or(Ok(len), |wrong| if len > 0 { Ok(len) } else { Err(wrong) })
     }
 
@@ -228,12 +268,16 @@ impl LogWriter {
                 .map_err(StoreError::io_at("create the folder for lite topics", &self.store.options.root))?;
         }
         self.put("write to the commit log", bytes)?;
-        // Track each record separately, because the master may confirm or truncate the log after any of them.
-        self.joinable = usize::MAX;
+        let mut is_in_batch = false;
         let mut keys = Vec::with_capacity(records.len());
         let mut queue = None;
         let mut topic = Cow::Borrowed("");
         for record in records {
+            // Track each record separately, because the master may confirm or truncate the log after any of them. A
+            // batch becomes visible as a whole.
+            if !std::mem::replace(&mut is_in_batch, seal::is_continued(record)) {
+                self.joinable = self.unconfirmed.len();
+            }
             let physical = record.physical_offset().0;
             let stored = record.store_timestamp();
             self.last_record = physical;
@@ -338,7 +382,7 @@ impl LogWriter {
     }
 
     /// Advances the queue to offset `number`, across records that this log lacks. Returns `false` if the log is too
-    /// short for that many messages: the offset is then corrupt, which no checksum detects.
+    /// short for that many messages: the offset is then corrupt, which only a seal detects.
     fn advance_queue_to(&mut self, queue: &Arc<ConsumeQueue>, number: u64, at: PhysicalOffset) -> bool {
         let extent = queue.extent();
         let next = queue.next();
@@ -373,4 +417,16 @@ impl LogWriter {
     fn forget_deleted(&mut self) {
         self.unconfirmed.retain(|next| !next.queue.is_deleted());
     }
+}
+
+/// The length of the single record or the batch at the start of `bytes`, or of all of them if its end is not there.
+fn batch_len(bytes: &[u8]) -> usize {
+    let mut len = 0;
+    for record in record::iterate(bytes, BodyCrc::Trust).flatten() {
+        len += record.bytes().len();
+        if !seal::is_continued(&record) {
+            return len;
+        }
+    }
+    bytes.len()
 }

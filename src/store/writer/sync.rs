@@ -3,14 +3,13 @@
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
-use std::sync::Arc;
 
 use super::LogWriter;
 use crate::env::{debug_invariant, BoxFuture, Canary, Millis};
 use crate::proto::PhysicalOffset;
+use crate::store::commit_log::Segments;
 use crate::store::error::{at_path, StoreError};
 use crate::store::options::FlushMode;
-use crate::store::segment::Segment;
 
 /// The result of an fsync of the log. Pass it to [`LogWriter::finish_sync`].
 #[derive(Debug)]
@@ -22,25 +21,25 @@ pub struct SyncDone {
 }
 
 impl LogWriter {
-    /// Returns a future that fsyncs everything appended so far, or `None` if all is flushed or an fsync is running. Run
-    /// it concurrently with the writer, so that the next batches gather meanwhile, and pass its result to
+    /// Returns a future that fsyncs everything appended so far, or `None` if that is flushed or an earlier future covers
+    /// it. The future blocks, so run it in [`Disk::offload`](crate::env::Disk::offload), and pass its result to
     /// [`LogWriter::finish_sync`].
+    ///
+    /// Run these futures one at a time, in order. One that has not begun may be dropped in favour of a later one.
     ///
     /// The names and lengths of segments were synced when they were made, so only their bytes are left to do.
     pub fn start_sync(&mut self) -> Option<BoxFuture<'static, SyncDone>> {
         let flushed = self.store.log.flushed();
         let up_to = self.position;
-        if self.syncing || flushed == up_to || self.store.state.poisoned().is_some() {
+        if self.syncing_to.unwrap_or(flushed) == up_to || self.store.state.poisoned().is_some() {
             return None;
         }
-        self.syncing = true;
+        self.syncing_to = Some(up_to);
         let segments = self.store.log.segments();
-        let dirty = segments.iter().filter(|segment| segment.end() > flushed && segment.base() < up_to);
-        let dirty: Vec<Arc<Segment>> = dirty.cloned().collect();
         let mapped = self.store.options.flush == FlushMode::Async;
         let store_time = self.last_store_time;
         Some(Box::pin(async move {
-            let result = sync_all(&dirty, up_to, mapped.then_some(flushed..up_to)).await;
+            let result = sync_all(&segments, flushed..up_to, mapped).await;
             SyncDone { up_to, store_time, result }
         }))
     }
@@ -49,7 +48,7 @@ impl LogWriter {
     /// visible to consumers. After a failed fsync the store rejects writes until it is reopened, because a later
     /// success would prove nothing about these bytes.
     pub fn finish_sync(&mut self, done: SyncDone) -> Result<PhysicalOffset, StoreError> {
-        self.syncing = false;
+        self.syncing_to.take_if(|up_to| *up_to == done.up_to);
         match done.result {
             Err(error) if !self.store.env.canary(Canary::IgnoreSyncError) => {
                 crate::sometimes!("the store took no more writes");
@@ -82,23 +81,28 @@ impl LogWriter {
         /// The limit on unsynced segments, each of which holds a file descriptor.
         const UNSYNCED_SEGMENTS: u64 = 16;
         let unsynced_max = UNSYNCED_BYTES.min(self.store.segment_size().saturating_mul(UNSYNCED_SEGMENTS));
-        self.position.saturating_sub(self.store.log.flushed()) >= unsynced_max
+        !self.is_syncing() && self.position.saturating_sub(self.store.log.flushed()) >= unsynced_max
     }
 
-    /// Whether a sync is running.
+    /// Whether an fsync from [`LogWriter::start_sync`] has yet to finish.
     pub fn is_syncing(&self) -> bool {
-        self.syncing
+        self.syncing_to.is_some()
     }
 }
 
-/// Syncs the segments, which are written up to `up_to`. `mapped` is what was written through their mappings.
-async fn sync_all(dirty: &[Arc<Segment>], up_to: u64, mapped: Option<Range<u64>>) -> io::Result<()> {
-    for segment in dirty {
-        if let Some(written) = &mapped {
-            segment.release(written).await;
+/// Syncs the segments that hold the log range `written`. With `mapped`, it was written through their mappings.
+async fn sync_all(segments: &Segments, written: Range<u64>, mapped: bool) -> io::Result<()> {
+    for segment in segments.overlapping(written.clone()) {
+        let is_full = segment.end() <= written.end;
+        // The fsync that ran while this one waited has finished the segment.
+        if is_full && !segment.is_pinned() {
+            continue;
         }
-        segment.file()?.sync().await.map_err(at_path(segment.path()))?;
-        if segment.end() <= up_to {
+        if mapped {
+            segment.release(&written).await;
+        }
+        segment.file()?.sync_here().await.map_err(at_path(segment.path()))?;
+        if is_full {
             segment.unpin();
         }
     }

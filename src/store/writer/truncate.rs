@@ -70,7 +70,7 @@ impl LogWriter {
     /// # Errors
     /// I/O errors. The newer part of the old log then remains.
     pub async fn begin_anew(&mut self, base: PhysicalOffset) -> Result<(), StoreError> {
-        assert!(!self.syncing, "a running sync covers what is to go");
+        assert!(!self.is_syncing(), "a running sync covers what is to go");
         assert!(base.0 >= self.position, "only what has expired on the master is given up");
         crate::sometimes!("a slave's log began anew");
         if base.0 > 0 {
@@ -127,7 +127,7 @@ impl LogWriter {
     /// above `end` was ever acknowledged.
     pub(crate) async fn cut(&mut self, end: PhysicalOffset, park: bool) -> Result<(), StoreError> {
         let end = end.0;
-        assert!(!self.syncing, "a running sync covers what is to go");
+        assert!(!self.is_syncing(), "a running sync covers what is to go");
         if end >= self.position {
             return Ok(());
         }

@@ -22,7 +22,7 @@ CLIENT = "kubernetes-client=1.34.3"
 HELM = "kubernetes-helm=4.2.0"
 OLD_HELM = "kubernetes-helm=3.15.1"
 CHART = str(DEPLOY / "helm/metaq")
-LAST_RELEASE = os.environ.get("LAST_RELEASE", "27b8d268")
+LAST_RELEASE = os.environ.get("LAST_RELEASE", "cff09d15")
 NAMESPACE = "queues"
 # As in inputs/cluster.yaml.
 KUBELET_PORT = 10250

@@ -61,7 +61,7 @@ def looking(cli):
     cli.run("cluster", "health", "--watch", "--exit-when-healthy", "--timeout", "30")
     expect_equal("broker-a", cli.json("cluster", "stats")[0]["broker"])
     settings = {row["key"]: row["value"] for row in cli.json("cluster", "config", "broker-a", "-k", "flushDisk")}
-    expect_equal("ASYNC_FLUSH", settings["flushDiskType"])
+    expect_equal("SYNC_FLUSH", settings["flushDiskType"])
 
 
 def topics(cli):

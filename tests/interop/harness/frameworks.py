@@ -82,7 +82,7 @@ class Hosts:
         for node in NODES:
             host = self.network.hosts[node]
             argv = [str(self.binary), "up", "--broker", f"{host.address}:10911", "--peers", self.nameservers()]
-            argv += ["--http", "off", "--grpc", "off", "--set", "flushDiskType=SYNC_FLUSH"]
+            argv += ["--http", "off", "--grpc", "off"]
             argv += [f"--set={key}={value}" for key, value in SMALL_FILES.items()]
             host.start("metaq", argv, {"NO_COLOR": "1", **ANY_DISK})
 

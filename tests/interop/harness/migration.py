@@ -231,8 +231,13 @@ class ToApache(Scene):
 
     def refused_without_slave(self):
         """Apache's slave comes back after some seconds; until then nothing is acknowledged that only one node has."""
-        sent = lambda: self.metaq("send", TOPIC, "alone", "-n", self.nameserver.address)
-        wait_until(lambda: "no replica there" in sent(), 5, "a send that is answered with SLAVE_NOT_AVAILABLE")
+        argv = [str(self.binary), "send", TOPIC, "alone", "-n", self.nameserver.address]
+
+        def is_unconfirmed() -> bool:
+            done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+            return done.returncode == 3 and "no replica there" in done.stdout
+
+        wait_until(is_unconfirmed, 5, "a send that is answered with SLAVE_NOT_AVAILABLE")
 
     def in_sync(self):
         listed = lambda: json.loads(self.metaq("cluster", "list", "-n", self.nameserver.address, "--json"))

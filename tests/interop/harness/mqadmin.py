@@ -21,6 +21,8 @@ COMMAND_SECONDS = 60
 # Tried in this order on all output.
 _VOLATILE = [
     (r"\b\d+\.\d+\.\d+\.\d+:\d+", "<address>"),
+    # Apache's broker writes a record's checksum only if it is told to.
+    (r"__CRC32#=\d+, ", ""),
     (r"\b[0-9A-F]{32}(?:[0-9A-F]{24})?\b", "<id>"),
     (r"\bV\d+_\d+_\d+(_SNAPSHOT)?\b", "<version>"),
     (r"\d{4}-\d\d-\d\d[ #]\d\d:\d\d:\d\d[,:.]\d{3}", "<time>"),

@@ -326,12 +326,13 @@ async fn copies_that_a_broker_refuses_stay_missed_and_the_same_line_finishes() {
     let client = client_of(&server);
     let (_member, mut told) = listening(client.push_consumer("g").subscribe("Orders", "*")).await;
     server.done("cluster config set broker-a maxMessageSize=2048");
-    server.fails("group missed g --redeliver --yes", 1, &["stopped after 1 missed message"]);
-    assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/0 1..3 2 seek");
+    // The last two copies are in flight together.
+    server.fails("group missed g --redeliver --yes", 1, &["stopped after 2 missed messages"]);
+    assert_eq!(server.rows("group missed g", ROW), "Orders broker-a/0 1..2 1 seek");
     assert!(server.run("cluster health").says("group missed g --redeliver"));
 
     server.done("cluster config set broker-a maxMessageSize=1000000");
-    assert_eq!(server.json("group missed g --redeliver --yes")["redelivered"], 2);
+    assert_eq!(server.json("group missed g --redeliver --yes")["redelivered"], 1);
     assert_eq!(next_bodies(&mut told, 3).await, ["a", &large, "z"]);
     assert!(!server.run("cluster health").says("group missed"));
 }

@@ -19,10 +19,12 @@ fn settings_change_and_say_when_they_count() {
     let server = Server::start();
     let effects = |line: &str| server.done(&[line.words(), vec!["--format", "{key} {old} {new} {effect}"]].concat());
     assert_eq!(
-        effects("cluster config set broker-a fileReservedTime=48 flushDiskType=SYNC_FLUSH sendMessageThreadPoolNums=4")
-            .lines()
-            .map(|line| line.rsplit(' ').next().unwrap())
-            .collect::<Vec<_>>(),
+        effects(
+            "cluster config set broker-a fileReservedTime=48 flushDiskType=ASYNC_FLUSH sendMessageThreadPoolNums=4"
+        )
+        .lines()
+        .map(|line| line.rsplit(' ').next().unwrap())
+        .collect::<Vec<_>>(),
         ["now", "restart", "none"]
     );
     server.fails("cluster config set all fileReservedTime=1 traceOm=true", 1, &["did you mean `traceOn`?"]);

@@ -80,12 +80,35 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
 }
 
 #[test]
+fn a_master_that_has_had_a_slave_waits_for_one_until_the_operator_takes_healths_way_out() {
+    let directory = TempDir::new().unwrap();
+    let role = |server: &Server| server.json("cluster config broker-a --key brokerRole")[0]["value"].clone();
+    for (slaves, expected) in [("0", "ASYNC_MASTER"), ("1", "SYNC_MASTER")] {
+        let server = Server::in_directory(directory.path(), &["--slaves", slaves]);
+        assert_eq!(role(&server), expected);
+        server.stop();
+    }
+
+    let server = Server::in_directory(directory.path(), &[]);
+    assert_eq!(role(&server), "SYNC_MASTER");
+    let way_out = "cluster config set broker-a brokerRole=ASYNC_MASTER";
+    let health = server.run("cluster health");
+    assert!(health.code == Some(1) && health.says(way_out), "{health:?}");
+    server.done(way_out);
+    server.done("send Orders a");
+    server.stop();
+
+    let server = Server::in_directory(directory.path(), &["--slaves", "1"]);
+    assert_eq!(role(&server), "ASYNC_MASTER", "a written role holds");
+}
+
+#[test]
 fn up_goes_on_with_the_master_that_was_promoted() {
     let directory = TempDir::new().unwrap();
     let start = || Server::in_directory(directory.path(), &["--slaves", "1"]);
     let server = start();
     let promoted = server.run("broker promote broker-a --yes --force");
-    assert!(promoted.says("it is an ASYNC_MASTER"), "{promoted:?}");
+    assert!(promoted.says("it is a SYNC_MASTER"), "{promoted:?}");
     server.stop();
 
     let server = start();

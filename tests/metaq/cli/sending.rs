@@ -309,3 +309,33 @@ fn long_bodies_are_shown_whatever_they_were_compressed_with() {
     assert_eq!(shown, format!("{body}\n").repeat(4));
     server.fails(&["send", "Orders", "a", "--compress", "snappy"], 2, &["zstd"]);
 }
+
+#[test]
+fn a_message_without_send_ok_is_no_success() {
+    let server = Server::with_http(&["--set", "recallMessageEnable=true"]);
+    server.done("topic create Orders -q 1");
+    let text = |sent: serde_json::Value, key: &str| sent[key].as_str().unwrap().to_owned();
+    let id = text(server.json("send Orders book"), "offsetId");
+    let handle = text(server.json("send Orders pen --at +1h"), "recallHandle");
+    server.done("group create billing");
+    server.done("group reset billing Orders --to begin --yes");
+    server.done("cluster config set broker-a brokerRole=SYNC_MASTER --force");
+
+    for line in [
+        "send Orders lamp".to_owned(),
+        "send Orders lamp --quiet".to_owned(),
+        "mqadmin sendMessage -t Orders -p lamp".to_owned(),
+        format!("message resend {id} --yes"),
+        format!("message recall {handle}"),
+        "group skip billing --topic Orders --queue broker-a/0 --offset 0 --yes".to_owned(),
+        "bench produce --topic Orders --seconds 0.1 --warmup 0".to_owned(),
+    ] {
+        server.exits(line.as_str(), 3, "cluster health");
+    }
+    let piped = server.run_with("send Orders --json", "one\ntwo\n");
+    assert_eq!((piped.code, piped.out.lines().count()), (Some(3), 1), "{piped:?}");
+    assert!(piped.out.contains("no replica there"), "{piped:?}");
+
+    let posted = server.http().ask("POST /api/v1/topics/Orders/messages", &[], r#"{"body": "lamp"}"#);
+    assert!(posted.status == 502 && posted.body.contains("no replica there"), "{posted:?}");
+}

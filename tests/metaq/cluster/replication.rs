@@ -17,6 +17,8 @@ use crate::store::support::copy_tree;
 use crate::support::{bodies, eventually, free_port, send_command, Broker};
 
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
+/// For a master that takes sends while its slave is away.
+const ASYNC: &str = "brokerRole=ASYNC_MASTER\n";
 
 async fn master(settings: &str) -> Broker {
     Broker::start(&format!("{SMALL_FILES}haListenPort={}\n{settings}", free_port())).await
@@ -88,7 +90,7 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
 #[tokio::test]
 async fn a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
     let port = free_port();
-    let master = Broker::start(&format!("{SMALL_FILES}haListenPort={port}\n")).await;
+    let master = Broker::start(&format!("{SMALL_FILES}{ASYNC}haListenPort={port}\n")).await;
     send_many(&master, 0, 30).await;
     let settings = slave_settings(&master, 1).await;
     let slave = Broker::start(&settings).await;
@@ -112,6 +114,7 @@ async fn a_slave_refuses_a_master_that_has_lost_what_was_confirmed() {
         "{SMALL_FILES}haListenPort={}
 inSyncReplicas=2
 brokerRole=SYNC_MASTER
+flushDiskType=ASYNC_FLUSH
 ",
         free_port()
     );
@@ -147,7 +150,7 @@ brokerRole=SYNC_MASTER
 /// What a slave lacks has expired: it begins anew with the oldest file instead of waiting for ever.
 #[tokio::test]
 async fn a_slave_that_was_away_for_too_long_begins_anew() {
-    let master = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
+    let master = Broker::start(&format!("{SMALL_FILES}{ASYNC}haListenPort={}\n", free_port())).await;
     send_many(&master, 0, 40).await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;
@@ -238,7 +241,7 @@ async fn an_apache_slave_gets_the_log_in_its_own_protocol() {
 #[tokio::test]
 async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
     let master =
-        master("brokerRole=SYNC_MASTER\nslaveTimeout=400\nflushDiskType=SYNC_FLUSH\nsyncFlushTimeout=600000\n").await;
+        master("brokerRole=SYNC_MASTER\nslaveTimeout=400\nallowUnconfirmedSends=true\nsyncFlushTimeout=600000\n").await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;
     master.wait_in_sync(2).await;
@@ -359,7 +362,7 @@ async fn a_slave_without_its_epochs_follows_only_if_its_records_are_the_masters(
 
 #[tokio::test]
 async fn a_slave_counts_again_after_another_had_its_id() {
-    let master = master("").await;
+    let master = master(ASYNC).await;
     send_many(&master, 0, 3).await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;

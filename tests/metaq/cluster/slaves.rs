@@ -24,6 +24,8 @@ use crate::support::{
 };
 
 pub(super) const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
+/// For a master that takes sends without a slave, as its successor then does.
+const ASYNC: &str = "brokerRole=ASYNC_MASTER\n";
 
 /// Waits until a slave knows whether there is a master.
 pub(super) async fn wait_master_registered(slave: &Broker, registered: bool) {
@@ -242,7 +244,7 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
         offset_table: [("Orders@cg".to_owned(), BTreeMap::from([(0, 7)]))].into(),
         ..ConsumerOffsetSerializeWrapper::default()
     };
-    let delays = DelayOffsetSerializeWrapper { data_version: None, offset_table: BTreeMap::from([(3, 4)]) };
+    let delays = DelayOffsetSerializeWrapper { offset_table: BTreeMap::from([(3, 4)]), ..Default::default() };
     let named = RegisterBrokerResponse {
         ha_server_addr: Some(address.as_str().into()),
         master_addr: Some(address.as_str().into()),
@@ -311,7 +313,7 @@ async fn promote(client: &Client, despite_master: bool) -> Command {
 /// After a promotion by hand queue offsets did not go on where they had been. Messages got lost meanwhile.
 #[tokio::test]
 async fn a_promoted_slave_goes_on_where_its_master_was() {
-    let (cluster, master) = with_master("messageDelayLevel=1s 1h\n").await;
+    let (cluster, master) = with_master(&format!("{ASYNC}messageDelayLevel=1s 1h\n")).await;
     let slave = cluster.start_broker(&format!("{SLAVE}messageDelayLevel=1s 1h\n")).await;
     cluster.wait_members(&[0, 1]).await;
     let at_master = master.client().await;
@@ -375,7 +377,7 @@ async fn a_promoted_slave_knows_what_a_group_has_missed() {
 /// What waits at the old master, for its producer's decision or for its time, goes on at the new one.
 #[tokio::test]
 async fn what_waits_is_decided_and_delivered_after_a_promotion() {
-    let (_cluster, master, slave) = master_and_slave("").await;
+    let (_cluster, master, slave) = master_and_slave(ASYNC).await;
     let at_master = master.client().await;
     let at_slave = slave.client().await;
     let halves = [send_half(&at_master, "kept", "K1").await, send_half(&at_master, "dropped", "K2").await];
@@ -466,7 +468,7 @@ async fn a_slave_whose_promotion_failed_takes_the_tables_of_the_one_promoted_ins
 /// An old master that is started as one, by mistake, takes nothing that the new one would not have.
 #[tokio::test]
 async fn an_old_master_that_comes_back_as_one_is_fenced() {
-    let (cluster, master, slave) = master_and_slave("").await;
+    let (cluster, master, slave) = master_and_slave(ASYNC).await;
     let at_master = master.client().await;
     let at_slave = slave.client().await;
     at_master.send("Orders", "a", &[]).await;
@@ -488,7 +490,7 @@ async fn an_old_master_that_comes_back_as_one_is_fenced() {
 /// A group of our own client library goes on at the slave while the master is away, and at the master when it is back.
 #[tokio::test]
 async fn consumers_go_on_at_a_slave_and_come_back() {
-    let (cluster, master, slave) = master_and_slave("defaultTopicQueueNums=1\n").await;
+    let (cluster, master, slave) = master_and_slave(&format!("{ASYNC}defaultTopicQueueNums=1\n")).await;
     let at_master = master.client().await;
     for n in 0..5 {
         at_master.send("Orders", &n.to_string(), &[]).await;
@@ -504,11 +506,12 @@ async fn consumers_go_on_at_a_slave_and_come_back() {
             got.extend(messages.iter().map(|message| String::from_utf8_lossy(&message.body).into_owned()));
         }
         // Until the client hears of it, it goes to the broker that is gone.
-        eventually(async || consumer.commit().await.ok()).await;
+        eventually(async || consumer.commit().await).await;
         got.clone()
     };
     assert_eq!(poll(2).await, ["0", "1"]);
     let at_slave = slave.client().await;
+    eventually(async || at_slave.topics().await.topic_config_table.contains_key("Orders")).await;
     eventually(async || at_slave.groups().await.subscription_group_table.contains_key("cg")).await;
     drop(at_master);
     let master = master

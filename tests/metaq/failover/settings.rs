@@ -101,7 +101,7 @@ fn no_member_saves_what_its_next_start_would_refuse() {
 #[ignore = "long tier"]
 fn an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size() {
     let mut trio = Trio::start(&[LEVELS]);
-    let promises = ["cluster", "config", "set", NAME, "flushDiskType=SYNC_FLUSH", LEVELS];
+    let promises = ["cluster", "config", "set", NAME, "flushDiskType=ASYNC_FLUSH", LEVELS];
     trio.until(&promises, |ran| ran.code == Some(0));
     trio.until("send Orders late --delay 1", |ran| ran.code == Some(0));
     let wiped = (trio.master() + 1) % 3;
@@ -127,12 +127,12 @@ fn an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size(
     trio.whole();
     let show = ["cluster", "config", &trio.nodes[wiped].broker, "--json"];
     let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
-    assert!(shown.contains("SYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
-    assert!(!shown.contains(r#""value":"ASYNC_FLUSH""#), "{shown}");
+    assert!(shown.contains("ASYNC_FLUSH\"") && shown.contains("1h 1s") && !shown.contains("inEffect\":\""), "{shown}");
+    assert!(!shown.contains(r#""value":"SYNC_FLUSH""#), "{shown}");
     // The NameServer that has just started may not know that member yet.
     let show = ["cluster", "config", &trio.nodes[(wiped + 1) % 3].broker, "-k", "flushDiskType", "--json"];
     let running: serde_json::Value = serde_json::from_str(&trio.until(&show, |ran| ran.code == Some(0)).out).unwrap();
-    assert_eq!(running[0]["inEffect"], "ASYNC_FLUSH", "a running member does not reopen its store by itself");
+    assert_eq!(running[0]["inEffect"], "SYNC_FLUSH", "a running member does not reopen its store by itself");
 
     assert_late_message_waits_at(&trio, wiped);
 }

@@ -87,7 +87,7 @@ async fn a_dead_letter_is_stored_without_the_properties_that_do_not_fit() {
     let scene = Scene::start(Topics::Local, "").await;
     scene.group(|group| (group.consume_message_orderly, group.retry_max_times) = (true, 0)).await;
     let client = scene.remoting().await;
-    client.send(TOPIC, "full", &[("big", &"v".repeat(32_630)), ("small", "kept")]).await;
+    client.send(TOPIC, "full", &[("big", &"v".repeat(32_600)), ("small", "kept")]).await;
     let first = scene.receive(&scene.receiving()).await;
     scene.send(plain("next")).await;
     scene.call(&changing(&first[0], 0)).await;

@@ -47,7 +47,8 @@ fn metrics_have_the_known_counts() {
     }
     assert_eq!(sum(&text, "rocketmq_message_size_sum", &[]), sum(&text, "rocketmq_throughput_in_total", &[]));
     assert!(sum(&text, "rocketmq_consumer_lag_latency", &[orders, billing]) > 0.0);
-    assert!(sum(&text, "metaq_fsync_seconds_count", &[master]) >= 8.0);
+    // The eight sends go in six rounds, each of which waits for an fsync.
+    assert!(sum(&text, "metaq_fsync_seconds_count", &[master]) >= 6.0);
     assert!(sum(&text, "process_resident_memory_bytes", &[]) > 1e6);
 }
 

@@ -1,7 +1,6 @@
-//! The routes, parameters and JSON keys of a release still work.
-//! tests/released/README.md describes the files.
+//! The routes, parameters and JSON keys of the snapshot still work. tests/released/README.md describes its files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use metaq::proto::remoting::{request, Command};
@@ -13,8 +12,8 @@ use crate::released::{unpack, SETTINGS};
 use crate::support::trio::Trio;
 use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Process, Server, Tools, ANY};
 
-/// The folders in tests/released, oldest first. Each has only the parameters and keys that are new in its release.
-const RELEASES: [&str; 5] = ["5", "6", "7", "8", "9"];
+/// The ends of the paths whose content is data, free text, or depends on the machine.
+const FREE: [&str; 6] = ["$.notes", "$.hints", "[].old", "[].new", "[].sentences[].values", "groups[].sentence.values"];
 
 #[test]
 #[ignore = "long tier"]
@@ -25,7 +24,7 @@ fn released_routes_and_commands_give_their_keys() {
     release_stored_lock(&server);
     let tour = Tour::new(server.http(), &server);
     keeps_parameters(&parameters(&tour.description.0));
-    tour.take(&RELEASES, "keys.txt");
+    tour.take("keys.txt");
 }
 
 #[test]
@@ -33,7 +32,7 @@ fn released_routes_and_commands_give_their_keys() {
 fn released_routes_of_failover_give_their_keys() {
     let trio = Trio::start(&[]);
     let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
-    Tour::new(console.http_port("console"), &trio).take(&RELEASES, "failover-keys.txt");
+    Tour::new(console.http_port("console"), &trio).take("failover-keys.txt");
 }
 
 #[test]
@@ -44,8 +43,7 @@ fn released_routes_of_a_bucket_and_a_second_broker_give_their_keys() {
     server.done("topic create Orders -q 2");
     let _second = server.start_broker("new", &set_flags(&["brokerName=new"]));
     server.until("cluster list", |ran| ran.out.contains(" new "));
-    // The first release with routes had no buckets.
-    Tour { bucket: url, ..Tour::new(server.http(), &server) }.take(&RELEASES[1..], "two-brokers-keys.txt");
+    Tour { bucket: url, ..Tour::new(server.http(), &server) }.take("two-brokers-keys.txt");
 }
 
 /// The store has a queue lock of `billing`, which would keep its dead letters from being redriven for 31 s.
@@ -55,28 +53,20 @@ fn release_stored_lock(server: &Server) {
     Peer::connect(server.broker()).get(&Command::request(request::UNLOCK_BATCH_MQ).with_body(body.to_string()));
 }
 
-fn released(release: &str, file: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release);
-    std::fs::read_to_string(folder.join(file)).unwrap()
+fn snapshot(file: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/interface").join(file)
 }
 
-/// With `METAQ_WRITE_RELEASED=DIR`, writes a file anew if that is the last release's folder.
 fn write_if_asked(file: &str, text: &str) {
-    let folder = std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from);
-    if let Some(folder) = folder.filter(|folder| folder.ends_with(RELEASES.last().unwrap())) {
-        std::fs::write(folder.join(file), text).unwrap();
+    if std::env::var_os("METAQ_WRITE_INTERFACE").is_some() {
+        std::fs::write(snapshot(file), text).unwrap();
     }
 }
 
 fn keeps_parameters(present: &BTreeSet<String>) {
-    let files = RELEASES.map(|release| released(release, "parameters.txt"));
-    let missing = files.iter().flat_map(|file| file.lines()).filter(|line| !present.contains(*line));
-    assert_eq!(Vec::from_iter(missing), [""; 0]);
-
-    let (_, earlier) = files.split_last().unwrap();
-    let earlier = BTreeSet::from_iter(earlier.iter().flat_map(|file| file.lines()));
-    let new = present.iter().filter(|line| !earlier.contains(line.as_str()));
-    write_if_asked("parameters.txt", &new.map(|line| format!("{line}\n")).collect::<String>());
+    write_if_asked("parameters.txt", &present.iter().map(|line| format!("{line}\n")).collect::<String>());
+    let promised = std::fs::read_to_string(snapshot("parameters.txt")).unwrap();
+    assert_eq!(Vec::from_iter(promised.lines().filter(|line| !present.contains(*line))), [""; 0]);
 }
 
 /// `GET /topics` for each route, and `GET /topics all` for each of its parameters.
@@ -95,27 +85,6 @@ fn parameters(described: &Value) -> BTreeSet<String> {
     lines
 }
 
-/// A request or command of a tour.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Step {
-    /// The expected status or exit code, and the request or command.
-    line: String,
-    /// How many earlier steps of the tour have the same line.
-    repetition: usize,
-}
-
-/// The steps of one release's tour, each with the keys that are new in that release.
-fn steps(release: &str, file: &str) -> Vec<(Step, BTreeSet<String>)> {
-    let mut steps: Vec<(Step, BTreeSet<String>)> = Vec::new();
-    for block in released(release, file).split("\n\n") {
-        let mut lines = block.lines();
-        let line = lines.next().unwrap().to_owned();
-        let repetition = steps.iter().filter(|(step, _)| step.line == line).count();
-        steps.push((Step { line, repetition }, lines.map(|key| key.trim().to_owned()).collect()));
-    }
-    steps
-}
-
 /// Requests and commands, in their order, on one cluster.
 struct Tour<'a> {
     port: HttpPort,
@@ -132,22 +101,16 @@ impl Tour<'_> {
         Tour { description: Description::of(&port), port, tools, id: String::new(), bucket: String::new() }
     }
 
-    /// Takes the steps of the last release, and checks the keys of all.
-    fn take(mut self, releases: &[&str], file: &str) {
-        let (last, earlier) = releases.split_last().unwrap();
-        let mut earlier_keys = BTreeMap::<Step, BTreeSet<String>>::new();
-        for (step, keys) in earlier.iter().flat_map(|release| steps(release, file)) {
-            earlier_keys.entry(step).or_default().extend(keys);
-        }
-
+    /// Takes the steps of a keys file. Each is a line with the expected status or exit code, followed by its keys.
+    fn take(mut self, file: &str) {
         let mut written = String::new();
-        for (step, new_keys) in steps(last, file) {
-            let old_keys = earlier_keys.remove(&step).unwrap_or_default();
-            let present = self.await_keys(&step.line, &(&old_keys | &new_keys));
-            let keys: String = present.difference(&old_keys).map(|key| format!("  {key}\n")).collect();
-            written += &format!("\n{}\n{keys}", step.line);
+        for block in std::fs::read_to_string(snapshot(file)).unwrap().split("\n\n") {
+            let mut lines = block.lines();
+            let step = lines.next().unwrap();
+            let present = self.await_keys(step, &lines.map(|key| key.trim().to_owned()).collect());
+            let keys: String = present.iter().map(|key| format!("  {key}\n")).collect();
+            written += &format!("\n{step}\n{keys}");
         }
-        assert!(earlier_keys.is_empty(), "{last}/{file} lacks steps of earlier releases: {:?}", earlier_keys.keys());
         write_if_asked(file, written.trim_start());
     }
 
@@ -190,20 +153,24 @@ impl Tour<'_> {
     }
 }
 
-/// `$.data[].topic string` for each value. A null has no type, so any may take its place. Notes and hints are free.
+/// `$.data[].topic string` for each value. A null has no type, so any may take its place.
 fn add_keys(value: &Value, path: &str, keys: &mut BTreeSet<String>) {
+    let is_free = FREE.iter().any(|end| path.ends_with(end));
     let kind = match value {
         Value::Null => "",
         Value::Bool(_) => " boolean",
         Value::Number(_) => " number",
         Value::String(_) => " string",
         Value::Array(items) => {
-            let items = items.iter().filter(|_| !["$.notes", "$.hints"].contains(&path));
-            items.for_each(|item| add_keys(item, &format!("{path}[]"), keys));
+            if !is_free {
+                items.iter().for_each(|item| add_keys(item, &format!("{path}[]"), keys));
+            }
             " array"
         }
         Value::Object(fields) => {
-            fields.iter().for_each(|(name, field)| add_keys(field, &format!("{path}.{name}"), keys));
+            if !is_free {
+                fields.iter().for_each(|(name, field)| add_keys(field, &format!("{path}.{name}"), keys));
+            }
             " object"
         }
     };

@@ -17,6 +17,7 @@ use crate::support::{any_port, broker_settings, commit_offset, put, text, Client
 mod checks;
 mod locks;
 mod refusals;
+mod seals;
 mod system;
 
 /// Messages in a [`filled`] folder, in four segments.

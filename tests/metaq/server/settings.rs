@@ -1,5 +1,6 @@
 //! Settings files and the keys of Apache RocketMQ.
 
+mod durable;
 mod files;
 mod in_effect;
 mod keys;

@@ -1,15 +1,17 @@
 //! What default clients and frameworks do, and the broker must not turn into a loss, a skip or a long wait.
 
 use std::os::unix::fs::FileExt;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, response, Command, Language};
 use serde_json::{json, Value};
 
+use crate::store::support::failing_world;
 use crate::support::{
     bodies, commit_offset, create_group, create_topic, delete_topic, encoded, eventually, heartbeat, messages,
-    next_offset, pull_command, send_command, update_settings, Broker, Client, Peer,
+    next_offset, pull_command, send_command, Broker, Client, Peer,
 };
 
 /// A pull of `Orders` by the Java push consumer of the group `cg`: it commits, and brings no expression.
@@ -123,18 +125,21 @@ async fn after_a_restart_a_member_is_served_before_its_next_heartbeat() {
 }
 
 #[tokio::test]
-async fn health_names_the_producer_groups_that_do_not_wait_for_the_fsync() {
-    for (flush, is_named) in [("SYNC_FLUSH", true), ("ASYNC_FLUSH", false)] {
-        let broker = Broker::start(&format!("flushDiskType={flush}\n")).await;
-        let client = broker.client().await;
-        let warns = async || client.runtime_info().await.values().any(|it| it.contains("producer groups `shop`"));
-        client.send("Orders", "waits", &[]).await;
-        let mut send = send_command("Orders", "does not", &[("WAIT", "false")]);
-        send.ext.set("a", "shop");
-        client.get(send).await;
-        assert_eq!(warns().await, is_named, "{flush}");
-        client.get(update_settings("allowUnconfirmedSends=true")).await;
-        assert!(!warns().await);
+async fn wait_false_spares_a_send_no_wait_unless_the_operator_allows_it() {
+    for is_allowed in [false, true] {
+        // The first broker's fsync fails, and the second has no slave.
+        for (role, syncs_fail) in [("", true), ("brokerRole=SYNC_MASTER", false)] {
+            let (env, faults) = failing_world();
+            let broker = Broker::start_in(env, &format!("allowUnconfirmedSends={is_allowed}\n{role}\n")).await;
+            let client = broker.client().await;
+            client.ask(send_command("Orders", "creates the topic", &[])).await;
+
+            faults.syncs_fail.store(syncs_fail, Ordering::Relaxed);
+            let answer = client.ask(send_command("Orders", "book", &[("WAIT", "false")])).await;
+            assert_eq!(answer.code == response::SUCCESS, is_allowed, "{role}: {answer:?}");
+            let half = send_command("Orders", "pen", &[("WAIT", "false"), ("TRAN_MSG", "true"), ("PGROUP", "pg")]);
+            assert_ne!(client.ask(half).await.code, response::SUCCESS, "{role}");
+        }
     }
 }
 

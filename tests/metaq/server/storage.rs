@@ -80,7 +80,7 @@ async fn a_stop_right_after_sends_loses_nothing() {
 /// Regression test: under SYNC_FLUSH a message sent without waiting was not consumable until another one came.
 #[tokio::test]
 async fn a_send_that_does_not_wait_is_consumable_without_more() {
-    let broker = Broker::start("flushDiskType=SYNC_FLUSH\n").await;
+    let broker = Broker::start("allowUnconfirmedSends=true\n").await;
     let client = broker.client().await;
     client.send("Orders", "alone", &[("WAIT", "false")]).await;
     let pull = client.pull("cg", "Orders", 0, Duration::from_secs(5)).await;

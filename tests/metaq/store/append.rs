@@ -51,8 +51,8 @@ async fn under_sync_flush_nothing_is_seen_before_its_sync() {
     running.send("T", 0, b"m0").await.unwrap();
     assert_eq!(running.range("T", 0), (0, 0));
     let sync = running.writer.start_sync().unwrap();
+    assert!(running.writer.start_sync().is_none(), "the first covers everything");
     running.send("T", 0, b"m1").await.unwrap();
-    assert!(running.writer.start_sync().is_none(), "one at a time");
     let flushed = running.writer.finish_sync(sync.await).unwrap();
     assert_eq!(running.range("T", 0), (0, 1), "m1 came after the sync began");
     assert!(flushed < running.store.end());

@@ -4,7 +4,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
 
-use metaq::proto::message::record::{BODY_CRC_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_OFFSET_AT, TOTAL_SIZE_AT};
+use metaq::proto::message::record::{
+    BODY_CRC_AT, FLAG_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_OFFSET_AT, TOTAL_SIZE_AT,
+};
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::{FlushMode, ReadLimits, StoreError};
 
@@ -41,7 +43,9 @@ fn try_read(running: &Running, from: u64) -> Result<usize, StoreError> {
 #[tokio::test]
 async fn nobody_gets_a_damaged_record() {
     let body = 100;
-    for byte in [TOTAL_SIZE_AT + 3, MAGIC_AT, BODY_CRC_AT, QUEUE_OFFSET_AT + 7, PHYSICAL_OFFSET_AT + 7, body] {
+    let tag = 148;
+    let header = [TOTAL_SIZE_AT + 3, MAGIC_AT, BODY_CRC_AT, FLAG_AT, QUEUE_OFFSET_AT + 7, PHYSICAL_OFFSET_AT + 7];
+    for byte in header.into_iter().chain([body, tag]) {
         let world = World::new(FlushMode::Async);
         let places = closed(&world).await;
         rot(&world, places[2] + byte as u64);

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use metaq::env::Millis;
+use metaq::proto::message::seal;
 use metaq::store::recovery::{Exit, Repair};
 use metaq::store::{FlushMode, OpenError};
 
@@ -384,7 +385,7 @@ async fn another_queue_file_size_is_refused() {
     assert_eq!(world.open().await.firsts("T", 0), bodies(0..30));
 }
 
-/// The number in the queue is covered by no checksum.
+/// In a record without a seal, the number in the queue is covered by no checksum.
 #[tokio::test]
 async fn a_damaged_queue_offset_costs_one_message() {
     for number in [1 << 48, 2, 0] {
@@ -395,6 +396,7 @@ async fn a_damaged_queue_offset_costs_one_message() {
         kill(running);
         let at = damaged.physical.0 + 20;
         overwrite(&world, FIRST_SEGMENT, at, &u64::to_be_bytes(number));
+        overwrite(&world, FIRST_SEGMENT, damaged.end.0 - seal::SIZE as u64, &[b'x'; seal::SIZE]);
         let running = world.open().await;
         assert!(running.report.repairs.iter().any(|repair| matches!(repair, Repair::ImpossibleOffset { .. })));
         assert_eq!(running.firsts("T", 0), [bodies(0..10), bodies(11..20)].concat());

@@ -220,11 +220,9 @@ async fn a_restore_goes_past_missing_objects_and_names_their_messages() {
     flush(&server);
     server.stop();
     // The second segment's messages, and the rest of the third.
-    for lost in ["00000000000000016384-*-0", "00000000000000032768-*-1"] {
-        let (from, number) = lost.split_once('*').unwrap();
-        let is_lost = |path: &&std::path::PathBuf| text(path).contains(from) && text(path).ends_with(number);
-        fs::remove_file(site.objects("pack").iter().find(is_lost).unwrap()).unwrap();
-    }
+    let packs = site.objects("pack");
+    fs::remove_file(packs.iter().find(|path| text(path).contains("00000000000000016384-")).unwrap()).unwrap();
+    fs::remove_file(packs.iter().rfind(|path| text(path).contains("00000000000000032768-")).unwrap()).unwrap();
     let copy = site.path("copy");
     assert!(site.restore(&copy, &[]).says("go on with --skip-damaged"));
     const ONE_FILE: &str = "mappedFileSizeConsumeQueue=4000";

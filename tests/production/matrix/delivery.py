@@ -102,7 +102,7 @@ def play_wave(plan: Plan, cells: Sequence[Cell], events: Sequence[Event], report
 def servers_for(event: Event, deployment: Deployment) -> Servers:
     if event.has_failover:
         return Trio(deployment, event.masters)
-    servers = Single(deployment, event.masters)
+    servers = Single(deployment, event.masters, event.settings)
     if event.is_outside:
         servers.hide_behind_gateway()
     return servers

@@ -1,14 +1,14 @@
 """The columns of the table of delivery. Each event has servers of its own, and is judged once it has settled."""
 
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
 from harness.process import wait_until
 
 from ..cases import FULL_PERCENT
-from ..deployment import LIMIT_SECONDS
+from ..deployment import ASYNC_FLUSH, LIMIT_SECONDS
 from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, OWN_OFFSETS, PULL, Cell, Kind
 from .scene import COMMIT_SECONDS, ONCE, QUEUES, TAKEN, TOPIC, Member, Scene
 from .servers import Single, Trio
@@ -269,6 +269,7 @@ class Event:
     has_failover: bool = False
     is_outside: bool = False
     starts_with_old_binary: bool = False
+    settings: Mapping[str, str] = field(default_factory=dict, hash=False)
     # The kinds that keep their offsets themselves, so that its commands cannot move them.
     left_out: tuple[Kind, ...] = ()
 
@@ -281,7 +282,7 @@ ALL = [
     Event("drain", drain),
     Event("full-disk", full_disk),
     Event("outside-port", outside_port, is_outside=True),
-    Event("power-cut", power_cut, masters=1),
+    Event("power-cut", power_cut, masters=1, settings=ASYNC_FLUSH),
     Event("empty-volume", empty_volume, masters=1),
     Event("upgrade", upgrade, masters=1, has_failover=True, starts_with_old_binary=True),
     Event("late-topic", topic_comes_later),

@@ -4,6 +4,7 @@ import contextlib
 import json
 import secrets
 import time
+from collections.abc import Mapping
 from typing import Any
 
 from harness.positions.servers import cut_log, unsynced_records
@@ -66,8 +67,9 @@ class Trio(Servers):
 class Single(Servers):
     """`metaq up` without failover, on a further host of the deployment's network."""
 
-    def __init__(self, deployment: Deployment, masters: int) -> None:
+    def __init__(self, deployment: Deployment, masters: int, settings: Mapping[str, str]) -> None:
         super().__init__(deployment, masters)
+        self._settings = settings
         self.secret = secrets.token_hex(16)
         self._admin_secret = secrets.token_hex(16)
         self.host = self._add_host()
@@ -145,7 +147,7 @@ class Single(Servers):
             "initAuthenticationUser": json.dumps({"username": "admin", "password": self._admin_secret}),
             "innerClientAuthenticationCredentials": json.dumps({"accessKey": "inner", "secretKey": self._admin_secret}),
         }
-        settings = {**SMALL_FILES, **SETTINGS, **users, **self.deployment.plan.settings}
+        settings = {**SMALL_FILES, **SETTINGS, **users, **self._settings, **self.deployment.plan.settings}
         return Node(host, ["metaq", *words], settings, NODE_DISK_MIB)
 
     def _argv(self, environment: dict[str, str], *words: str) -> list[str]:

@@ -69,6 +69,6 @@
   {{- else if has $key $fixed }}
     {{- fail (printf "settings.%s: the chart's Services, probes or volumes depend on it" $key) }}
   {{- else if not (regexMatch "^[a-z][.A-Za-z0-9]*$" $key) }}
-    {{- fail (printf "settings.%s: expected a key of broker.conf or namesrv.conf, such as flushDiskType" $key) }}
+    {{- fail (printf "settings.%s: expected a key of broker.conf or namesrv.conf, such as fileReservedTime" $key) }}
   {{- end }}
 {{- end }}

@@ -91,7 +91,7 @@ pub(crate) fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
     let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
     messages_intact(&events)?;
     offsets_dense(&found)?;
-    stored_once(&as_sent(&found, plan))?;
+    stored_once(&as_sent(&found))?;
     if plan.may_lose() {
         return synced_kept(&world.history().timed(), unsafe_for(plan));
     }

@@ -178,7 +178,7 @@ async fn produce(recorder: &Recorder, until: Duration) -> Verdict {
         let offset = caller.send(recorder, queue, random.between(20, 2_000) as usize).await?;
         if let Some(offset) = offset.filter(|_| queue == YEARLY[0]) {
             let (topic, id) = queue;
-            let write = (Fact::Offset(named(GROUP), topic.name, id), exactly(offset + 1), Hold::Lazy);
+            let write = (Fact::Offset(named(GROUP), topic.name, id), exactly(offset + 1), Hold::Saved);
             caller.change(recorder, requests::commit(GROUP, topic.name, id, offset + 1), &[write]).await;
         }
     }

@@ -6,6 +6,7 @@
 //!
 //! If retention wants to delete the segment of a pending message, the message moves to the `TimerActor`.
 
+mod catch_up;
 mod promises;
 
 use std::collections::BTreeSet;
@@ -22,21 +23,29 @@ use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
 use crate::broker::admin::facts::DelayProgress;
 use crate::broker::delay::{
-    due_message, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange,
-    BATCH_MAX, REPLACED_FOR_TIMER,
+    due_message, saved_position, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now,
+    QueueRange, BATCH_MAX, REPLACED_FOR_TIMER,
 };
 use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
-use crate::env::{Canary, Millis};
+use crate::env::{Canary, Millis, Retry};
 use crate::maps::CollectMap;
 use crate::proto::body::DelayOffsetSerializeWrapper;
 use crate::proto::message::{system, DelayLevels, RecordView};
-use crate::proto::PhysicalOffset;
+use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{ConsumeQueue, Store, StoreError};
 
 /// The pause before retrying a save of the delay levels' progress. A save is retried if it failed, or if the messages
 /// that were delivered to their real topics were not durable yet.
 const SAVE_RETRY: Duration = Duration::from_millis(500);
+
+/// How often, and for how long, a failed search of the log for deliveries is repeated. After that the levels go on
+/// without it, since a message that comes twice is better than one that never comes.
+const SEARCH_RETRY: Duration = Duration::from_millis(500);
+const SEARCH_LIMIT: Duration = Duration::from_secs(10);
+/// While delayed messages wait, the progress is saved again once the log has grown by this much, even if none was
+/// delivered. That bounds the part of the log which the next master searches for deliveries.
+const UNCOUNTED_BYTES_MAX: u64 = 16 << 20;
 
 /// Messages of the `DelayActor`.
 pub enum DelayMessage {
@@ -102,6 +111,8 @@ pub struct State {
     armed: Option<Millis>,
     save_armed: bool,
     progress: FlushedProgress<DelayOffsetSerializeWrapper>,
+    /// Whether the progress has all deliveries that earlier masters and processes have written to the log.
+    has_caught_up: bool,
     stopped: bool,
     deliveries: Deliveries,
 }
@@ -121,7 +132,8 @@ pub fn restored(
         let max = |level: i32| range(level).map_or(0, |queue: QueueRange| queue.max.0 as i64);
         saved.offset_table = (1..=config.delay_levels().max()).map(|level| (level, max(level))).collect_map();
     }
-    DelayScheduler::new(&config.delay_levels(), step, saved_progress(saved), range, effects)
+    let counted_to = saved_position(&saved);
+    DelayScheduler::new(&config.delay_levels(), step, saved_progress(saved), range, effects).with_counted_to(counted_to)
 }
 
 /// The delivery progress of each delay level that was ever used.
@@ -206,6 +218,7 @@ impl Actor for DelayActor {
             armed: None,
             save_armed: true,
             progress: FlushedProgress::new(),
+            has_caught_up: false,
             stopped: false,
         };
         Ok(Offloaded::new(Arc::clone(&state.node.env.disk), state))
@@ -255,14 +268,61 @@ impl State {
     async fn round(&mut self, myself: &ActorRef<DelayMessage>) {
         // A slave holds its master's messages: only the master delivers them.
         if self.node.role.is_slave() {
+            self.has_caught_up = false;
             return;
+        }
+        if !std::mem::replace(&mut self.has_caught_up, true) {
+            self.catch_up().await;
         }
         let round = self.due(myself);
         if !round.due.is_empty() || !round.moving.is_empty() {
             self.deliver(round).await;
+        }
+        self.count_idle_log();
+        if self.tables.delays().is_dirty() {
             self.arm_save(myself, self.save_every());
         }
         self.arm(myself);
+    }
+
+    /// Adds the deliveries to the progress that the log has beyond it.
+    async fn catch_up(&mut self) {
+        let counted_to = self.tables.delays().counted_to();
+        let found = match counted_to.filter(|_| !self.node.env.canary(Canary::DelayForgetsCopies)) {
+            Some(from) => self.find_delivered(from).await,
+            None => Vec::new(),
+        };
+        let end = self.log.store.end();
+        if !found.is_empty() || counted_to.is_none_or(|position| position > end) {
+            self.progress.on_written(end);
+            let mut delays = self.tables.delays();
+            found.into_iter().for_each(|(level, offset)| delays.on_found(level, offset));
+            delays.on_counted(end);
+        }
+    }
+
+    async fn find_delivered(&mut self, from: PhysicalOffset) -> Vec<(i32, QueueOffset)> {
+        let progress = Vec::from_iter(self.tables.delays().progress());
+        let mut retry = Retry::every(&self.node.env.clock, SEARCH_RETRY).within(SEARCH_LIMIT);
+        loop {
+            match catch_up::find_delivered(&self.log, &progress, from).await {
+                Ok(found) => return found,
+                Err(error) if retry.is_over() => {
+                    tracing::warn!(%error, "cannot search the log for deliveries; delayed messages may come twice");
+                    return Vec::new();
+                }
+                Err(_) => retry.pause().await,
+            }
+        }
+    }
+
+    /// Records that no delivery lies in the part of the log that was written since the last one.
+    fn count_idle_log(&self) {
+        let end = safe_end(&self.node, &self.log);
+        let mut delays = self.tables.delays();
+        if delays.counted_to().is_some_and(|position| position.0 + UNCOUNTED_BYTES_MAX <= end.0) {
+            delays.on_counted(end);
+        }
     }
 
     /// Puts due messages into their real queues, and moving ones into the timer topic.
@@ -282,15 +342,20 @@ impl State {
         let now = self.now();
         let mut effects = Vec::new();
         let mut delays = self.tables.delays();
+        let mut counted_to = delays.counted_to();
         for (Due { level, entry }, outcome) in outcomes {
             match outcome {
                 Outcome::Stored { end } => {
                     self.progress.on_written(end);
+                    counted_to = counted_to.max(Some(end));
                     delays.on_delivered(level, entry.offset);
                 }
                 Outcome::Failed => delays.on_failed(level, entry.offset, now),
                 Outcome::Never(error) => delays.on_undeliverable(level, entry.offset, error.why(), &mut effects),
             }
+        }
+        if let Some(position) = counted_to {
+            delays.on_counted(position);
         }
         drop(delays);
         self.tables.submit(effects);

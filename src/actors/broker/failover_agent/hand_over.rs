@@ -17,7 +17,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const ELECTION_LIMIT: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(parts: Parts, agent: AgentHandle, to: Option<u64>) {
-    select(pin!(drain(&parts)), parts.node.env.clock.sleep(DRAIN_LIMIT)).await;
+    // The slaves already have what a slow disk has yet to store.
+    if parts.replication.ha.quorum().is_own_disk_slow() {
+        crate::sometimes!("a master handed over because its disk was slow");
+    } else {
+        select(pin!(drain(&parts)), parts.node.env.clock.sleep(DRAIN_LIMIT)).await;
+    }
     if let Some(request) = parts.failover.request(Wish::HandOver(to)) {
         if let Err(why) = parts.failover.links.ask_leader(&request, ELECTION_LIMIT).await {
             tracing::warn!(why, "the controllers have not confirmed the switch-over");

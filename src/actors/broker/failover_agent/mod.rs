@@ -195,7 +195,7 @@ fn fitness_of_certificate(node: &Node) -> Fitness {
 impl Agent {
     /// Passes the controllers' latest decisions and the broker's current state to the failover rules.
     async fn reconcile(&mut self) {
-        let Parts { failover, node, log, registrar, .. } = self.parts.clone();
+        let Parts { failover, node, log, replication, registrar, .. } = self.parts.clone();
         let view = failover.links.view.borrow().clone();
         // A controller has reconnected. Its NameServer may have restarted without routes, so register again.
         if std::mem::replace(&mut self.returns, view.returns) != view.returns {
@@ -216,9 +216,11 @@ impl Agent {
         if let Some((start, answer)) = view.leader {
             self.on(Event::LeaderResponded { start, answer: Box::new(answer) }).await;
         }
-        if self.member.succession().is_measuring_due(node.now()) {
+        let is_slow = replication.ha.quorum().is_own_disk_slow();
+        if is_slow || self.member.succession().is_measuring_due(node.now()) {
             let of_store = log.store.fitness(&checked_retention_policy(&node.settings()).0);
-            self.on(Event::FitnessMeasured(of_store.max(fitness_of_certificate(&node)))).await;
+            let of_speed = if is_slow { Fitness::SlowDisk } else { Fitness::Fit };
+            self.on(Event::FitnessMeasured(of_store.max(of_speed).max(fitness_of_certificate(&node)))).await;
         }
         self.on(Event::Tick(self.parts.facts())).await;
         *lock(&failover.succession) = self.member.succession();

@@ -24,8 +24,8 @@ fn is_reset(effect: &Effect) -> bool {
 }
 
 fn is_change(effect: &Effect) -> bool {
-    use Effect::{PersistGroups, PersistLocks, PersistModes, PersistTopics};
-    matches!(effect, PersistTopics | PersistGroups | PersistModes | PersistLocks) || is_reset(effect)
+    use Effect::{PersistCommits, PersistGroups, PersistLocks, PersistModes, PersistTopics};
+    matches!(effect, PersistTopics | PersistGroups | PersistModes | PersistLocks | PersistCommits) || is_reset(effect)
 }
 
 impl Confirmation {

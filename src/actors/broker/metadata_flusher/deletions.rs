@@ -18,6 +18,7 @@ pub(super) async fn apply(parts: &FlusherArguments, effects: &[Effect]) -> Resul
             Effect::PersistTopics
             | Effect::PersistGroups
             | Effect::PersistOffsets
+            | Effect::PersistCommits
             | Effect::PersistLocks
             | Effect::PersistModes
             | Effect::Register

@@ -1,8 +1,9 @@
 //! The `MetadataFlusher` carries out the side effects ([`Effect`]s) that the broker's logic requests: it saves config
 //! files, notifies group members of changes, closes connections, and runs the periodic scans.
 //!
-//! Large tables of topics and groups are saved through a journal, and all others whole. Effects that arrive during a
-//! save share the next one: the actor sends itself a `Commit`, which the FIFO mailbox puts after all that are queued.
+//! Large tables of topics and groups are saved through a journal, and so are the commits of consumer offsets that wait
+//! for a response. All else is saved whole. Effects that arrive during a save share the next one: the actor sends itself
+//! a `Commit`, which the FIFO mailbox puts after all that are queued.
 
 mod confirm;
 mod deletions;
@@ -19,7 +20,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use super::registration::RegistrarHandle;
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::settings_file::SettingsFile;
-use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, Tables};
+use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, SharedOffsets, Tables};
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
@@ -50,7 +51,7 @@ pub(crate) struct FlusherArguments {
     pub topics: Saved,
     /// `subscriptionGroup.json` and its journal of changes.
     pub groups: Saved,
-    /// `consumerOffset.json`
+    /// `consumerOffset.json` and its journal of commits.
     pub offsets: Saved,
     /// `queueLocks.json`
     pub locks: Saved,
@@ -245,6 +246,13 @@ impl State {
                 .filter(|submission| submission.wants_offsets())
                 .for_each(|submission| submission.add(saved.clone()));
         }
+        if gathered.iter().any(|submission| submission.wants(&Effect::PersistCommits)) {
+            let saved = self.save_commits().await;
+            gathered
+                .iter_mut()
+                .filter(|submission| submission.wants(&Effect::PersistCommits))
+                .for_each(|submission| submission.add(saved.clone()));
+        }
     }
 
     /// Applies an effect that is neither a save nor a deletion.
@@ -270,6 +278,7 @@ impl State {
             | Effect::PersistGroups
             | Effect::PersistLocks
             | Effect::PersistOffsets
+            | Effect::PersistCommits
             | Effect::PersistModes => {}
             // The registration happens last, just before the response.
             Effect::Register => {}
@@ -332,6 +341,7 @@ impl State {
         // A failed save is logged and retried later.
         self.apply(&mut [Submission { effects, done: None, result: Ok(()) }]).await;
         self.end_waits_for_topics().await;
+        self.arguments.replication.group.save().await;
     }
 
     /// A start waits for its topic until the group's positions there are saved.
@@ -388,22 +398,27 @@ impl State {
     }
 
     async fn save_offsets(&mut self) -> Result<(), String> {
-        let rows = {
-            let mut offsets = self.arguments.tables.offsets();
-            if !offsets.take_dirty() {
-                return Ok(());
-            }
-            if self.arguments.node.env.canary(Canary::OffsetsNotSaved) {
-                return Ok(());
-            }
-            offsets.len()
-        };
-        let tables = Arc::clone(&self.arguments.tables);
-        let saved = self.arguments.offsets.save_rows(rows, move || tables.offsets_file()).await;
+        let FlusherArguments { node, tables, offsets: file, .. } = &mut self.arguments;
+        if !tables.offsets().take_dirty() || node.env.canary(Canary::OffsetsNotSaved) {
+            return Ok(());
+        }
+        let table = SharedOffsets(Arc::clone(tables));
+        let saved = file.save_table(|| &table).await;
         if saved.is_err() {
-            self.arguments.tables.offsets().mark_dirty();
+            tables.offsets().mark_dirty();
         }
         saved
+    }
+
+    /// Adds the commits that wait for a response to the journal. The table stays marked as changed, so that the next
+    /// periodic save merges the journal into the file.
+    async fn save_commits(&mut self) -> Result<(), String> {
+        let FlusherArguments { node, tables, offsets: file, .. } = &mut self.arguments;
+        if !tables.offsets().is_dirty() || node.env.canary(Canary::OffsetsNotSaved) {
+            return Ok(());
+        }
+        let table = SharedOffsets(Arc::clone(tables));
+        file.save_changes(|| &table).await
     }
 
     async fn save_locks(&mut self) -> Result<(), String> {

@@ -36,16 +36,13 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
         let is_advertised = |key: &mut String| HOST_KEYS.contains(&key.as_str()) || key == "advertisedPort";
         update.now.extend(update.at_next_start.extract_if(.., is_advertised));
     }
-    // A switch between SYNC_MASTER and ASYNC_MASTER applies at once. One between master and slave needs a promotion or
+    // A switch between the roles of a master applies at once. One between master and slave needs a promotion or
     // a restart.
     if node.role.takes_writes() && after.stored.config.broker_role != BrokerRole::Slave {
         update.now.extend(update.at_next_start.extract_if(.., |key| key == "brokerRole"));
         if update.now.iter().any(|key| key == "brokerRole" || key == "inSyncReplicas") {
-            let nodes_needed = after.stored.config.replicas_needed();
-            replication.ha.quorum().set_needed(nodes_needed);
-            // Save the number of replicas in `replicaGroup.json`, which slaves copy, so that a promoted slave keeps
-            // using it.
-            replication.change_group(|group| group.nodes_needed = nodes_needed).await;
+            replication.ha.quorum().set_needed(replication.group.get().needed_with(&after.stored.config));
+            replication.save_needed().await;
         }
     }
     Ok(update)

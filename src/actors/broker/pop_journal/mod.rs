@@ -17,7 +17,7 @@ use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, 
 use crate::broker::pop::{attempts, dead_letter_op_record, records, Incarnation, Ledger, Number, Op, Turn};
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{offload, pause_point, Canary, Point};
-use crate::proto::message::system;
+use crate::proto::message::{seal, system};
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, StoreError, SystemTopic, Trouble};
 
@@ -255,7 +255,7 @@ impl State {
         let store = &self.parts.log.store;
         let journal = SystemTopic::open(store, system::POP_JOURNAL_TOPIC, 0, node.advertised)?;
         // Consumers must be able to continue when the disk is too full for sends.
-        let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
+        let mut batch = AppendBatch { makes_room: true, needs_sync: !letters.is_empty(), ..AppendBatch::default() };
         let bytes_max = BODY_BYTES_MAX.min(store.segment_size() / 4) as usize;
         let bodies = records(&turn.ops, turn.replay_from, bytes_max);
         let attempts = attempts::encode(&turn.attempts, bytes_max / 4);
@@ -267,7 +267,7 @@ impl State {
             let op = Op::DeadLetter {
                 number: dead_lettering.number,
                 offset: dead_lettering.offset,
-                bytes: record.len() as u32,
+                bytes: seal::stored_size(record) as u32,
             };
             let body = dead_letter_op_record(&op, turn.replay_from.0);
             let unit = journal.append_to(&mut batch, node.wall(), &body, "")?;

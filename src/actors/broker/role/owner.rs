@@ -19,6 +19,7 @@ use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::env::spawn;
 use crate::ha::leadership::{Command, Event, Leadership, NotPromoted};
+use crate::ha::replicas::Needed;
 use crate::nameserver::Master;
 use crate::proto::PhysicalOffset;
 
@@ -172,7 +173,10 @@ impl RoleOwner {
         let promoted = Promoted { epoch, end: log.store.end() };
         tables.locks().on_promoted(node.now());
         replication.ha.signal().notify();
-        replication.ha.quorum().set_needed(nodes_needed(node, replication));
+        replication.ha.quorum().set_needed(match nodes_needed(node, replication) {
+            0 => Needed::WithSlave(node.settings().config.sync_replicas()),
+            count => Needed::Now(count),
+        });
         let mut effects = Vec::new();
         let progress = tables.delays().snapshot(node.wall());
         *tables.delays() = delayed::restored(&log.store, &node.settings().config, progress, &mut effects);

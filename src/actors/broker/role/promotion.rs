@@ -345,14 +345,14 @@ impl PromotionArguments {
 }
 
 /// How many replicas must have a message, the new master included: its own `inSyncReplicas` if set, otherwise the old
-/// master's number.
+/// master's number. That is 0 if the old master was Apache's, or a `MASTER` that had had no slave in sync.
 pub(super) fn nodes_needed(node: &Node, replication: &Replication) -> usize {
     let own = node.settings().config.in_sync_replicas as usize;
     if node.env.canary(Canary::PromotedForgetsQuorum) {
         return own.max(1);
     }
     match own {
-        0 => replication.group.get().nodes_needed.max(1),
+        0 => replication.group.get().nodes_needed,
         own => own,
     }
 }

@@ -272,10 +272,13 @@ impl State {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, tags_code)?;
         }
         let named = self.ledger.as_ref().map_or(Vec::new(), |ledger| ledger.op_of(half));
-        self.push_op(batch, group, &named).inspect_err(|_| {
+        let op = self.push_op(batch, group, &named).inspect_err(|_| {
             batch.bytes.truncate(bytes);
             batch.items.truncate(items);
-        })
+        })?;
+        // A copy without its op record would list a transaction as given up that is still open.
+        batch.link(group);
+        Ok(op)
     }
 
     /// Updates the table of open transactions with the records that were stored, and sends their back-checks.

@@ -294,6 +294,7 @@ mod tests {
     use crate::ha::part_buffer::PartBuffer;
     use crate::proto::message::NewRecord;
     use crate::server::BrokerHandle;
+    use crate::store::Split;
 
     const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
                          mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\ndiskSpaceEnoughBytes=1\n";
@@ -380,7 +381,14 @@ mod tests {
             let backend = member.watched().upgrade().unwrap();
             let mut bytes = PartBuffer::default();
             bytes.extend(&inherited);
-            backend.log.writer.replicate(PhysicalOffset(0), bytes, Some(confirmed)).await.unwrap().result.unwrap();
+            backend
+                .log
+                .writer
+                .replicate(PhysicalOffset(0), bytes, Some(confirmed), Split::Nowhere)
+                .await
+                .unwrap()
+                .result
+                .unwrap();
             let retry = Retry::every(&backend.node.env.clock, Duration::from_millis(10)).within(LIMIT);
             assert!(retry.until(|| backend.log.store.flushed() >= end).await);
 

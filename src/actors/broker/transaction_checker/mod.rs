@@ -428,7 +428,7 @@ impl State {
 
 /// The error for a commit or rollback that may or may not survive.
 fn outcome_unknown(what: &str) -> BrokerError {
-    BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") }
+    BrokerError::OutcomeUnknown { what: format!("{what}: the transaction may or may not have ended") }
 }
 
 /// The log writer's results for a batch; `None` if the writer has stopped.

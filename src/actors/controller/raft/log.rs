@@ -3,29 +3,69 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
+use futures::future::select;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogState, RaftLogReader};
 
 use super::files::Files;
 use super::formats::{RaftEntry, RaftLogId, RaftVote, Record};
 use super::Types;
+use crate::actors::locking::lock;
+use crate::env::{spawn, Clock};
+
+/// How long a leader waits for its own fsync before it sends an entry. The other voters can commit it without the
+/// leader's copy, and a change of a replica group is most urgent when a disk is slow.
+const OWN_SYNC_LIMIT: Duration = Duration::from_millis(100);
+/// With so many appends unsaved, a leader waits for its disk. It then sends no heartbeats, and the others elect another.
+const UNSAVED_MAX: usize = 16;
 
 #[derive(Clone)]
-pub(super) struct Log(pub Arc<Files>);
+pub(super) struct Log {
+    files: Arc<Files>,
+    clock: Arc<dyn Clock>,
+    /// The callbacks of the appends that the next save covers.
+    unsaved: Arc<Mutex<Vec<IOFlushed<Types>>>>,
+    /// Held during a save, so that openraft learns of saves in the order of its changes.
+    saving: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl Log {
+    pub(super) fn new(files: Arc<Files>, clock: Arc<dyn Clock>) -> Log {
+        Log { files, clock, unsaved: Arc::default(), saving: Arc::default() }
+    }
+
+    /// Saves the state, and reports the outcome for each append that this covers.
+    async fn save(&self) -> io::Result<()> {
+        let _saving = self.saving.lock().await;
+        let covered = std::mem::take(&mut *lock(&self.unsaved));
+        let saved = self.files.save().await;
+        for flushed in covered {
+            flushed
+                .io_completed(saved.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string())));
+        }
+        saved
+    }
+
+    fn is_leader(&self) -> bool {
+        let state = self.files.state();
+        state.ballot.is_some_and(|ballot| ballot.won && ballot.candidate == state.voter)
+    }
+}
 
 impl RaftLogReader<Types> for Log {
     async fn try_get_log_entries<R>(&mut self, range: R) -> io::Result<Vec<RaftEntry>>
     where
         R: RangeBounds<u64> + Clone + Debug + Send,
     {
-        let state = self.0.state();
+        let state = self.files.state();
         Ok(state.records.iter().filter(|record| range.contains(&record.place.index)).cloned().map(Into::into).collect())
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<RaftVote>> {
-        Ok(self.0.state().ballot.map(Into::into))
+        Ok(self.files.state().ballot.map(Into::into))
     }
 }
 
@@ -33,7 +73,7 @@ impl RaftLogStorage<Types> for Log {
     type LogReader = Log;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
-        let state = self.0.state();
+        let state = self.files.state();
         Ok(LogState { last_purged_log_id: state.purged.map(Into::into), last_log_id: state.last().map(Into::into) })
     }
 
@@ -42,40 +82,49 @@ impl RaftLogStorage<Types> for Log {
     }
 
     async fn save_vote(&mut self, vote: &RaftVote) -> io::Result<()> {
-        self.0.state().ballot = Some((*vote).into());
-        self.0.save().await
+        self.files.state().ballot = Some((*vote).into());
+        self.save().await
     }
 
     async fn save_committed(&mut self, committed: Option<RaftLogId>) -> io::Result<()> {
-        self.0.state().committed = committed.map(Into::into);
+        self.files.state().committed = committed.map(Into::into);
         Ok(())
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<RaftLogId>> {
-        Ok(self.0.state().committed.map(Into::into))
+        Ok(self.files.state().committed.map(Into::into))
     }
 
-    /// Waits for the fsync on purpose: a leader whose disk hangs then stops sending heartbeats, and the others elect
-    /// another.
     async fn append<I>(&mut self, entries: I, flushed: IOFlushed<Types>) -> io::Result<()>
     where
         I: IntoIterator<Item = RaftEntry> + Send,
         I::IntoIter: Send,
     {
-        self.0.state().records.extend(entries.into_iter().map(Record::from));
-        self.0.save().await?;
-        flushed.io_completed(Ok(()));
+        self.files.state().records.extend(entries.into_iter().map(Record::from));
+        lock(&self.unsaved).push(flushed);
+        let is_backed_up = lock(&self.unsaved).len() >= UNSAVED_MAX;
+        if !self.is_leader() || is_backed_up {
+            return self.save().await;
+        }
+        let (done, saved) = tokio::sync::oneshot::channel();
+        let log = self.clone();
+        spawn(async move {
+            // The callback reports a failure.
+            let _ = log.save().await;
+            let _ = done.send(());
+        });
+        select(saved, self.clock.sleep(OWN_SYNC_LIMIT)).await;
         Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<RaftLogId>) -> io::Result<()> {
-        self.0.state().records.retain(|record| last.is_some_and(|last| record.place.index <= last.index));
-        self.0.save().await
+        self.files.state().records.retain(|record| last.is_some_and(|last| record.place.index <= last.index));
+        self.save().await
     }
 
     /// Drops entries that a saved snapshot covers. They leave the file with the next save.
     async fn purge(&mut self, last: RaftLogId) -> io::Result<()> {
-        let mut state = self.0.state();
+        let mut state = self.files.state();
         state.records.retain(|record| record.place.index > last.index);
         state.purged = Some(last.into());
         Ok(())

@@ -99,7 +99,8 @@ impl Voter {
         let network = Network { links, files: Arc::clone(files), peers: Arc::clone(&peers), canaries };
         let machine = Machine::new(site, files);
         let config = Arc::new(config.validate().map_err(text)?);
-        let raft = Raft::new(id, config, network, Log(Arc::clone(files)), machine.clone()).await.map_err(text)?;
+        let log = Log::new(Arc::clone(files), Arc::clone(&site.env.clock));
+        let raft = Raft::new(id, config, network, log, machine.clone()).await.map_err(text)?;
         Ok(Voter {
             id,
             site: Arc::clone(site),

@@ -99,7 +99,13 @@ impl Quorum {
     fn own(&self) -> MasterLog {
         let store = &self.0.store;
         let min_in_sync = self.0.in_sync_min.load(Ordering::Relaxed);
-        MasterLog { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
+        MasterLog {
+            min: store.min().0,
+            confirmed: store.confirmed().0,
+            flushed: store.flushed().0,
+            end: store.end().0,
+            min_in_sync,
+        }
     }
 
     /// Starts tracking the in-sync set of `group` as its master, member `own`. The epoch begins at the end of the log.
@@ -132,10 +138,14 @@ impl Quorum {
     pub(crate) fn desired_change(&self) -> Option<Alter> {
         let own = self.own();
         let now = self.now();
-        self.with_set(|set| {
+        let elected = self.0.elected.get()?;
+        let desired = elected.with(|set| {
             set.on_tick(own, now);
             set.desired_change(own, now).cloned()
-        })?
+        });
+        // The tick may have ended the wait for a joining slave.
+        elected.confirm_tables();
+        desired?
     }
 
     /// Completes when [`Quorum::desired_change`] should be called before the next tick.
@@ -168,6 +178,11 @@ impl Quorum {
     /// For how long this elected master has been unable to confirm anything.
     pub(crate) fn stuck_ms(&self) -> u64 {
         self.with_set(|set| set.stuck_ms(self.now())).unwrap_or(0)
+    }
+
+    /// Whether this elected master's own fsyncs hold up sends that its slaves could take without it.
+    pub(crate) fn is_own_disk_slow(&self) -> bool {
+        self.with_set(|set| set.is_own_disk_slow(self.now())).unwrap_or(false)
     }
 
     /// Whether the in-sync set has confirmed nothing for so long that new sends should be refused.

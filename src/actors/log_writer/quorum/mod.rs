@@ -12,7 +12,7 @@ use self::elected::Elected;
 pub(crate) use self::elected::NotConfirmed;
 use super::LogMessage;
 use crate::env::{Canary, Env, Millis};
-use crate::ha::replicas::{Replicas, SlaveId, SlaveView};
+use crate::ha::replicas::{Needed, Replicas, SlaveId, SlaveView};
 use crate::store::{Refusal, Store, StoreError};
 
 /// The positions that slaves have acknowledged, for which the log writer waits. Cheap to clone.
@@ -48,7 +48,7 @@ struct Inner {
 
 impl Quorum {
     /// Creates a quorum without slaves. A record is replicated once `needed` replicas have it, the master included.
-    pub fn new(env: &Env, store: Arc<Store>, needed: usize, limits: QuorumLimits) -> Quorum {
+    pub fn new(env: &Env, store: Arc<Store>, needed: Needed, limits: QuorumLimits) -> Quorum {
         let replicas = Replicas::new(needed, limits.gap_max, env.canaries());
         Quorum(Arc::new(Inner {
             env: env.clone(),
@@ -56,7 +56,7 @@ impl Quorum {
             replicas: Mutex::new(replicas),
             gap_max: AtomicU64::new(limits.gap_max),
             in_sync_min: AtomicUsize::new(limits.in_sync_min),
-            waits: AtomicBool::new(needed > 1),
+            waits: AtomicBool::new(needed.count() > 1),
             is_wake_pending: AtomicBool::new(false),
             writer: OnceLock::new(),
             elected: OnceLock::new(),
@@ -78,17 +78,32 @@ impl Quorum {
     pub fn needed(&self) -> usize {
         match self.0.elected.get() {
             Some(elected) => elected.with(|set| set.counted().count().max(set.group().min_in_sync)).unwrap_or(1),
-            None => self.replicas().needed(),
+            None => self.replicas().needed().count(),
+        }
+    }
+
+    /// Like [`Quorum::needed`], but tells whether that number will rise with the first slave.
+    pub(crate) fn rule(&self) -> Needed {
+        if self.is_for_member() {
+            Needed::Now(self.needed())
+        } else {
+            self.replicas().needed()
         }
     }
 
     /// Changes how many replicas must have a record. Ignored with automatic failover, where the in-sync set decides.
-    pub fn set_needed(&self, needed: usize) {
+    pub fn set_needed(&self, needed: Needed) {
         if self.is_for_member() {
             return;
         }
-        self.replicas().set_needed(needed);
-        self.0.waits.store(needed > 1, Ordering::Relaxed);
+        let mut replicas = self.replicas();
+        replicas.set_needed(needed, self.0.store.end().0);
+        self.on_needed_changed(&replicas);
+    }
+
+    /// Takes the locked `replicas`, so that of two concurrent changes the later one sets `waits`.
+    fn on_needed_changed(&self, replicas: &Replicas) {
+        self.0.waits.store(replicas.needed().count() > 1, Ordering::Relaxed);
         // Clear the flag here, or a stale `true` would suppress the wake-up: the log writer does not clear it while
         // sends do not wait for slaves.
         self.0.is_wake_pending.store(false, Ordering::Release);
@@ -175,7 +190,16 @@ impl Quorum {
     /// Records that a slave has the log up to `acked`, and wakes the log writer if sends wait for slaves.
     pub fn acked(&self, id: SlaveId, connection: u64, acked: u64) {
         let end = if self.0.env.canary(Canary::SlaveOffsetTrusted) { u64::MAX } else { self.0.store.end().0 };
-        self.replicas().on_acked(id, connection, acked, end, self.now());
+        let mut replicas = self.replicas();
+        let before = replicas.needed();
+        replicas.on_acked(id, connection, acked, end, self.now());
+        if replicas.needed() != before {
+            crate::sometimes!("a master began to wait for its first slave");
+            let needed = replicas.needed().count();
+            tracing::info!(needed, "a slave has caught up, so this broker is a SYNC_MASTER from now on");
+            self.on_needed_changed(&replicas);
+        }
+        drop(replicas);
         self.wake_writer_if_waiting();
     }
 

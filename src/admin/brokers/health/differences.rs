@@ -10,13 +10,13 @@ use futures::stream::{self, StreamExt};
 
 use super::compare::{self, Settings, Side, Table, INNER_CREDENTIALS};
 use super::findings::State;
-use super::{drift, HealthCheck, PROBES_MAX};
+use super::{drift, unsynced, HealthCheck, PROBES_MAX};
 use crate::admin::brokers::Broker;
 use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::admin::topics::Kinds;
 use crate::admin::Cluster;
 use crate::broker::admin::digests;
-use crate::broker::admin::health::FENCED;
+use crate::broker::admin::health::{FENCED, FLUSH_DISK_TYPE};
 use crate::config::{promises, properties};
 use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;
@@ -56,7 +56,11 @@ pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
         return Vec::new();
     }
     let asked = stream::iter(comparable).map(|broker| Known::ask(cluster, broker)).buffered(PROBES_MAX);
-    let known: Vec<Known<'_>> = asked.collect::<Vec<_>>().await.into_iter().flatten().collect();
+    let mut known: Vec<Known<'_>> = asked.collect::<Vec<_>>().await.into_iter().flatten().collect();
+    // An old default needs the upgrade and no command, and has a row of its own.
+    for it in known.iter_mut().filter(|it| unsynced::awaits_upgrade(it.broker, all)) {
+        it.settings.retain(|key, value| key != FLUSH_DISK_TYPE || value != unsynced::ASYNC_FLUSH);
+    }
 
     let mut rows = Vec::new();
     let mut clusters = BTreeMap::<&str, Vec<&Known<'_>>>::new();

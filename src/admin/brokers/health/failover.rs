@@ -190,7 +190,10 @@ pub fn of_unlisted(
     let what = match membership {
         None => sentence!("is waiting to join its replica group; its log says why"),
         Some(Membership { id, .. }) if *is_joining => {
-            sentence!("member {0} runs, and is not registered yet", *id as i64)
+            sentence!(
+                "member {0} runs, and is not registered yet; if that lasts, check its disk and its log",
+                *id as i64
+            )
         }
         Some(Membership { id, .. }) if *is_cut_off => sentence!("member {0} {1}", *id as i64, cut_off(controller)),
         Some(Membership { id, in_set: true, .. }) => {

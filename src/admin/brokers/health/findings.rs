@@ -131,7 +131,16 @@ fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Opt
         let needed = broker.number("haNodesNeeded")?;
         let in_sync = broker.number("haNodesInSync")?;
         let what = sentence!("sends need {0} replicas, but only {1} in sync", needed as i64, in_sync as i64);
-        return (needed > in_sync).then_some((State::Failed, what));
+        if needed <= in_sync || broker.membership.is_some() {
+            return (needed > in_sync).then_some((State::Failed, what));
+        }
+        let setting = match in_sync as i64 {
+            ..=1 => "brokerRole=ASYNC_MASTER".to_owned(),
+            replicas => format!("inSyncReplicas={replicas}"),
+        };
+        let give_up = words!("`metaq cluster config set {} {}`", broker.name, setting);
+        let what = sentence!("{0}: start a slave, or do without it with {1}", what, Value::command(&give_up));
+        return Some((State::Failed, what));
     }
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
         return Some((State::Failed, reported(why)));

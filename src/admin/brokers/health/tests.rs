@@ -273,3 +273,24 @@ fn a_row_has_each_of_its_findings_as_data() {
     assert_eq!(serde_json::json!(rows)[0]["sentences"], sentences);
     assert_eq!(serde_json::json!(crate::admin::record::Listing::from(rows))[0]["sentences"], sentences);
 }
+
+#[test]
+fn async_flush_is_named_and_is_a_warning_only_during_an_upgrade() {
+    // A member without a value has an older release, and its default.
+    for (members, expected) in [
+        (["", ""], Some((State::Ok, "at a:1, b:1"))),
+        (["SYNC_FLUSH", ""], Some((State::Warning, "at b:1: finish the upgrade"))),
+        (["", "SYNC_FLUSH"], Some((State::Warning, "at a:1: finish the upgrade"))),
+        (["ASYNC_FLUSH", ""], Some((State::Ok, "at a:1, b:1"))),
+        (["SYNC_FLUSH", "ASYNC_FLUSH"], Some((State::Ok, "at b:1"))),
+        (["SYNC_FLUSH", "SYNC_FLUSH"], None),
+    ] {
+        let all = Vec::from_iter([(0, "a:1"), (1, "b:1")].map(|(id, address)| match members[id] {
+            "" => broker(id as i64, address, &[]),
+            flush => broker(id as i64, address, &[("flushDiskType", flush)]),
+        }));
+        let rows = unsynced::rows(all.iter().filter(|it| it.text("flushDiskType") != Some("SYNC_FLUSH")), &all);
+        assert_eq!(Vec::from_iter(rows.iter().map(|row| row.state)), Vec::from_iter(expected.map(|it| it.0)));
+        assert!(expected.is_none_or(|(_, words)| rows[0].what.contains(words)), "{members:?}: {}", rows[0].what);
+    }
+}

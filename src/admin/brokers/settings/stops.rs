@@ -102,10 +102,11 @@ mod tests {
             ("brokerRole=SYNC_MASTER", "minInSyncReplicas=9", true),
             ("inSyncReplicas=3", "brokerRole=SYNC_MASTER", true),
             ("brokerRole=SYNC_MASTER", "slaveTimeout=0", true),
-            ("flushDiskType=SYNC_FLUSH", "syncFlushTimeout=0", true),
+            ("", "syncFlushTimeout=0", true),
+            ("flushDiskType=ASYNC_FLUSH", "syncFlushTimeout=0", false),
             ("", "diskSpaceWarningLevelRatio=50", true),
             ("", "brokerRole=SYNC_MASTER", false),
-            ("", "inSyncReplicas=3 slaveTimeout=0 syncFlushTimeout=0 diskSpaceWarningLevelRatio=70", false),
+            ("", "inSyncReplicas=3 slaveTimeout=0 diskSpaceWarningLevelRatio=70", false),
             ("brokerRole=SYNC_MASTER inSyncReplicas=9", "inSyncReplicas=3", false),
             ("brokerRole=SYNC_MASTER enableFailover=true", "inSyncReplicas=3", false),
         ] {

@@ -12,7 +12,7 @@ use crate::admin::each_broker::of_broker;
 use crate::admin::messages::bodies::unpacked;
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::{ends, Range};
-use crate::admin::messages::redelivery::Redelivery;
+use crate::admin::messages::redelivery::{Redelivery, Round};
 use crate::admin::text::{count, words};
 use crate::admin::unfinished::Progress;
 use crate::admin::{note, record, Cluster, Failure, Partial, Plan};
@@ -79,6 +79,7 @@ async fn apply(cluster: Cluster, args: Selection, planned: Vec<Missed>) -> Resul
         group,
         recorded: &recorded,
         sender: Redelivery::start(&cluster, group)?,
+        planned: Vec::new(),
         finished: Vec::new(),
         ended_at: cluster.env.clock.monotonic(),
         counts: Redelivered::default(),
@@ -173,12 +174,22 @@ fn stays_recorded(cluster: &Cluster, args: &Selection, what: String) -> Failure 
     Failure::refused(what).hint(format!("take them off the record with {}", cluster.command(&args.line("--dismiss"))))
 }
 
+/// Offsets of a range that are finished with the next round of copies.
+struct Planned<'a> {
+    range: &'a Missed,
+    offsets: Offsets<i64>,
+    /// Whether this is the offset of one message that gets a copy. Otherwise the group's filter leaves them out.
+    is_copied: bool,
+}
+
 /// A redelivery that is under way.
 struct Run<'a> {
     cluster: &'a Cluster,
     group: &'a str,
     recorded: &'a Recorded,
     sender: Redelivery<'a>,
+    /// What the next round finishes, in order.
+    planned: Vec<Planned<'a>>,
     /// Offsets whose copies are confirmed or not wanted, and that are still on the record.
     finished: Vec<Missed>,
     /// When `finished` was last taken off the record, in monotonic time.
@@ -192,8 +203,8 @@ struct Run<'a> {
     stopped: Vec<Missed>,
 }
 
-impl Run<'_> {
-    async fn send_all(&mut self, ranges: &[Missed], readings: &[Reading], progress: &Progress) -> Result<()> {
+impl<'a> Run<'a> {
+    async fn send_all(&mut self, ranges: &'a [Missed], readings: &[Reading], progress: &Progress) -> Result<()> {
         let mut show = self.cluster.progress("redelivering", ranges.iter().map(|range| range.len() as u64).sum());
         let mut sent = Ok(());
         for (range, reading) in ranges.iter().zip(readings) {
@@ -202,6 +213,7 @@ impl Run<'_> {
                 break;
             }
         }
+        let sent = self.send_round(progress, &mut show).await.and(sent);
         let ended = self.end_finished(progress).await;
         let messages = count(self.counts.redelivered, "missed message");
         sent.with_context(|| format!("stopped after {messages}"))?;
@@ -210,7 +222,7 @@ impl Run<'_> {
 
     async fn send_range(
         &mut self,
-        range: &Missed,
+        range: &'a Missed,
         reading: &Reading,
         progress: &Progress,
         show: &mut dyn FnMut(u64),
@@ -227,8 +239,7 @@ impl Run<'_> {
         let mut next = miss.from;
         while let Some(message) = matching.next().await? {
             let message = unpacked(cluster, message)?;
-            self.counts.filtered_out += message.offset - next;
-            self.finish(range, next..message.offset);
+            self.planned.push(Planned { range, offsets: next..message.offset, is_copied: false });
             next = message.offset + 1;
             if let Some(error) = &message.body_error {
                 // The group's position stays at this message, so the broker would record the later ones as missed again.
@@ -239,21 +250,39 @@ impl Run<'_> {
                 }
                 note!(cluster, "warning: skipped {}: {error}", message.message_id());
                 self.undecodable += 1;
+                self.send_round(progress, show).await?;
                 continue;
             }
-            let sent = self.sender.send_as_retry(&message, reading.copies_at).await;
-            sent.with_context(|| format!("at {}", message.message_id()))?;
-            progress.step_done();
-            self.counts.redelivered += 1;
-            self.finish(range, message.offset..next);
-            show((self.counts.redelivered + self.counts.filtered_out) as u64);
-            if cluster.env.clock.monotonic() >= self.ended_at + END_EVERY {
-                self.end_finished(progress).await?;
+            self.planned.push(Planned { range, offsets: message.offset..next, is_copied: true });
+            self.sender.add_as_retry(message, reading.copies_at).await;
+            if self.sender.is_full() {
+                self.send_round(progress, show).await?;
+                if cluster.env.clock.monotonic() >= self.ended_at + END_EVERY {
+                    self.end_finished(progress).await?;
+                }
             }
         }
-        self.counts.filtered_out += miss.to - next;
-        self.finish(range, next..miss.to);
+        self.planned.push(Planned { range, offsets: next..miss.to, is_copied: false });
         Ok(())
+    }
+
+    /// Sends the collected copies. Finishes the offsets whose copies are confirmed, and those that need none.
+    async fn send_round(&mut self, progress: &Progress, show: &mut dyn FnMut(u64)) -> Result<()> {
+        let Round { confirmed, failure } = self.sender.send().await;
+        let mut confirmed = confirmed.into_iter().peekable();
+        for Planned { range, offsets, is_copied } in std::mem::take(&mut self.planned) {
+            if !is_copied {
+                self.counts.filtered_out += offsets.end - offsets.start;
+            } else if confirmed.next_if(|it| *it.queue == range.queue && it.offset == offsets.start).is_some() {
+                progress.step_done();
+                self.counts.redelivered += 1;
+            } else {
+                continue;
+            }
+            self.finish(range, offsets);
+        }
+        show((self.counts.redelivered + self.counts.filtered_out) as u64);
+        failure.map_or(Ok(()), Err)
     }
 
     fn finish(&mut self, range: &Missed, offsets: Offsets<i64>) {

@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::{PopArgs, Protocol, GROUP, INVISIBLE, POLL, RESPONSE_LIMIT};
+use crate::admin::messages::send::SentMessage;
 use crate::client::{Client, ConsumeFrom, Leased, Message, Producer, SimpleConsumer};
 
 pub(super) struct Remoting {
@@ -25,8 +26,7 @@ impl Protocol for Remoting {
     type Message = Leased;
 
     async fn send(&self, body: Vec<u8>) -> Result<()> {
-        self.producer.send(Message::new(&self.topic, body)).await?;
-        Ok(())
+        SentMessage::from(self.producer.send(Message::new(&self.topic, body)).await?).check_durability()
     }
 
     async fn receive(&self) -> Result<Vec<Leased>> {

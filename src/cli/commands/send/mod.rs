@@ -14,6 +14,7 @@ use futures::{StreamExt, TryStreamExt};
 use tokio::io::BufReader;
 
 use self::input::{lines, read_file, Line};
+use crate::admin::failure::{self, Kind};
 use crate::admin::messages::saved::Content;
 use crate::admin::messages::send::{Prepared, SendMessages, SendOptions, Sender, SentMessage, STORED};
 use crate::admin::text::{count, seconds};
@@ -43,7 +44,8 @@ const LISTED_MAX: u64 = 10;
 ///   seq 5 | sed 's/^/order-&:/' | metaq send Orders --split :
 ///
 /// The first message creates a missing topic if brokers have
-/// `autoCreateTopicEnable=true`.
+/// `autoCreateTopicEnable=true`. The command stops with exit code 3 at a message
+/// whose fsync or replication the broker does not confirm.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct SendArgs {
@@ -116,7 +118,8 @@ async fn send(cluster: Cluster, args: &SendArgs) -> Result<()> {
     if let Err(error) = outcome {
         if sent > 0 {
             // Sends that were in flight together with the failed one may have succeeded.
-            let at_least = if error.is::<SendError>() { "at least " } else { "" };
+            let is_of_send = error.is::<SendError>() || failure::kind(&error) == Kind::Unreachable;
+            let at_least = if is_of_send { "at least " } else { "" };
             tell!("note: {at_least}{} had been sent before this error", count(sent as i64, "message"));
         }
         return Err(sender.explained(error).await);
@@ -134,9 +137,7 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let args = results.args;
     if let Some(file) = &args.file {
         let body = read_file(results.cluster, file).await?;
-        let sent = sender.send(Content::of_body(body)).await?;
-        results.print(sent);
-        return Ok(());
+        return results.print_and_check(sender.send(Content::of_body(body)).await?);
     }
     if !args.send.bodies.is_empty() {
         return sender.send_bodies(|sent| results.print(sent)).await;
@@ -162,10 +163,10 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let send_line = async |message: Result<Prepared>| sender.send_prepared(message?).await;
     // Send the first line alone: it may have to create the topic, and the others would overtake it.
     let Some(first) = lines.next().await else { return Ok(()) };
-    results.print(send_line(first).await?);
+    results.print_and_check(send_line(first).await?)?;
     let mut sends = Box::pin(lines.map(&send_line).buffered(IN_FLIGHT));
     while let Some(sent) = sends.next().await {
-        results.print(sent?);
+        results.print_and_check(sent?)?;
     }
     Ok(())
 }
@@ -203,8 +204,15 @@ struct Results<'a> {
 }
 
 impl Results<'_> {
+    /// Prints one result, and then fails unless that send got SEND_OK.
+    fn print_and_check(&mut self, sent: SentMessage) -> Result<()> {
+        let outcome = sent.check_durability();
+        self.print(sent);
+        outcome
+    }
+
     fn print(&mut self, sent: SentMessage) {
-        self.sent += 1;
+        self.sent += u64::from(sent.durability == STORED);
         if self.args.json.json {
             print_json(&sent);
         } else if !self.args.quiet && self.sent <= LISTED_MAX {

@@ -39,7 +39,7 @@ pub fn run(args: &ParkedArgs) -> Result<ExitCode> {
     let mut messages = Vec::new();
     for path in parked::files(&*env.disk, &args.directory)? {
         let bytes = parked::read(&*env.disk, &path).with_context(|| format!("cannot read {}", path.display()))?;
-        for record in iterate(&bytes, BodyCrc::Verify) {
+        for record in iterate(&bytes, BodyCrc::VerifyRecord) {
             match record {
                 Ok(record) => {
                     let message = Received::of_record("parked", &record);

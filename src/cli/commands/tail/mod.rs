@@ -6,7 +6,7 @@ mod printer;
 use std::future::Future;
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Args;
 use futures::future::{select, Either};
 
@@ -134,8 +134,11 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     let outcome = until_stopped(work).await;
     if matches!(outcome, Ok(Some(Printed::Unheard))) {
         drop(consumer);
-    } else {
-        consumer.close().await;
+        return Ok(());
     }
-    outcome.map(drop)
+    // Commit explicitly, because `close` reports no failure.
+    let committed = consumer.commit().await;
+    consumer.close().await;
+    outcome?;
+    committed.context("the offsets were not saved, so the group may get these messages again")
 }

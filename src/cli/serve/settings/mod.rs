@@ -94,7 +94,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
         if id > 0 {
             layers.flag("--broker-id", "brokerRole", "SLAVE");
         } else if layers.last("brokerRole") == Some("SLAVE") {
-            layers.flag("--broker-id", "brokerRole", "ASYNC_MASTER");
+            layers.flag("--broker-id", "brokerRole", "MASTER");
         }
     }
     if failover {

@@ -221,7 +221,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::UNLOCK_BATCH_MQ => clients::unlock_batch(&call),
         request::CHECK_CLIENT_CONFIG => clients::check_config(&call),
         request::QUERY_CONSUMER_OFFSET => offsets::query(&call).await,
-        request::UPDATE_CONSUMER_OFFSET => offsets::update(&call),
+        request::UPDATE_CONSUMER_OFFSET => offsets::update(&call).await,
         request::GET_MAX_OFFSET => offsets::max(&call),
         request::GET_MIN_OFFSET => offsets::min(&call),
         request::SEARCH_OFFSET_BY_TIMESTAMP => Box::pin(offsets::search(&call)).await,

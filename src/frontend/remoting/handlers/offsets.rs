@@ -38,7 +38,7 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
 }
 
 /// UPDATE_CONSUMER_OFFSET (15): commits a consumer group's offset in a queue.
-pub fn update(call: &Call) -> Result<Response, Refused> {
+pub async fn update(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateConsumerOffset::decode(&ext)?;
     let Backend { node, log, tables, .. } = &*call.backend;
@@ -52,7 +52,7 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
         is_one_way: call.command.is_oneway(),
         keeps: Keeps::of(call.command.language),
     };
-    let commit = offsets::commit(node, log, tables, GroupQueue { group, topic, queue_id }, offset, sender)?;
+    let commit = offsets::commit(node, log, tables, GroupQueue { group, topic, queue_id }, offset, sender).await?;
     let remark = matches!(commit, Commit::Resetting).then(|| "Offset has been previously reset".to_owned());
     Ok(Response { remark, ..Response::success() })
 }

@@ -70,10 +70,9 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
 
 /// Adds a slave to the master's replica group. The other slaves learn of it at once.
 async fn remember_slave(backend: &Backend, id: u64) {
-    let nodes_needed = backend.replication.ha.quorum().needed();
     let state_version = backend.tables.topics().version().state_version;
     let change = |group: &mut ReplicaGroup| {
-        group.nodes_needed = nodes_needed;
+        group.set_needed(backend.replication.ha.quorum().rule());
         group.state_version = state_version;
         group.add(id);
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{json, Call, Refused};
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::BrokerError;
-use crate::config::broker::BrokerSettings;
+use crate::config::broker::{BrokerRole, BrokerSettings};
 use crate::ops::admin::progress::{progress_of, Progress, Wanted};
 use crate::ops::admin::queues::{asked_subscription, entries, EntryQuery};
 use crate::ops::admin::{clients, offsets, progress as consumption, topics};
@@ -24,6 +24,11 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
     let mut settings = call.backend.node.settings().stored.clone();
     // A slave may have adopted its master's segment size since it started.
     settings.config.mapped_file_size_commit_log = call.backend.log.store.segment_size();
+    // Tools know only RocketMQ's roles, so a running `MASTER` shows the one that it has at present.
+    if settings.config.broker_role == BrokerRole::Master {
+        let waits = call.backend.replication.ha.quorum().waits() && call.backend.node.member().is_none();
+        settings.config.broker_role = if waits { BrokerRole::SyncMaster } else { BrokerRole::AsyncMaster };
+    }
     let mut response = settings_response(&settings, &version);
     if let Some(group) = call.backend.node.member().and_then(|member| member.group()) {
         if !settings.extra.service_address.is_empty() {

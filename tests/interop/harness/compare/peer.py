@@ -17,7 +17,7 @@ from .setups import Ground, temporary
 
 TOPIC = PIPELINED.topic
 COUNT_SECONDS = 30
-# After a turn. It includes the next fsync of metaq, which comes every 500 ms.
+# After a turn. It includes a periodic fsync of RocketMQ's, which comes every 500 ms.
 PAUSE_SECONDS = 0.6
 # The percentiles that the generator reports at a steady rate, in nines: 1 is p90, and 3 is p99.9. The first is p50.
 NINES = [0.301, *(tenths / 10 for tenths in range(4, 31))]
@@ -49,7 +49,7 @@ class Peer:
     def __init__(self, ground: Ground, copies: int) -> None:
         self.ground = ground
         self.copies = copies
-        # Whether a send waits for the fsync. A change counts from the next `clear`.
+        # Whether it is set up to fsync before each response, as metaq does anyway. That counts from the next `clear`.
         self.fsyncs = False
         # Where the nodes take clients. The master or leader is the first.
         self.addresses: list[str] = []
@@ -63,8 +63,15 @@ class Peer:
         raise NotImplementedError
 
     def stores(self) -> str:
-        """What it has stored when it responds to a send."""
+        """What it has stored when it responds to a send, unless it `fsyncs`."""
         raise NotImplementedError
+
+    def with_fsyncs(self) -> Peer:
+        """A second peer of this make, which fsyncs before each response."""
+        other = type(self)(self.ground, self.copies)
+        other.name = f"{self.name} with fsync"
+        other.fsyncs = True
+        return other
 
     def start(self, ground: Ground) -> None:
         """Starts the nodes, and sets `addresses` and `servers`."""
@@ -131,10 +138,15 @@ class Peer:
         for node in range(self.copies):
             self._check_count(TOPIC, node)
 
+    def stored_name(self, topic: str) -> str:
+        """The topic's name at the server."""
+        return topic
+
     def command(self, work: str, topic: str, node: int = 0) -> list[str]:
         server = ["--protocol", self.protocol, "--address", self.addresses[node], "--copies", str(self.copies)]
         server += ["--fsync"] if self.fsyncs else []
-        return [str(self.generator), *server, "--work", work, "--topic", topic, "--queues", str(QUEUES)]
+        place = ["--topic", self.stored_name(topic), "--queues", str(QUEUES)]
+        return [str(self.generator), *server, "--work", work, *place]
 
     def _end_turn(self, topic: str, acknowledged: int) -> None:
         self.acknowledged[topic] += acknowledged

@@ -16,13 +16,13 @@ from ..process import free_port, wait_until
 from .loads import QUEUES
 from .peer import TOPIC, Peer, output, version_of
 from .plan import Plan
-from .setups import SEGMENT, Ground, apache_group, metaq_broker
+from .setups import SEGMENT, SYNC_FLUSH, Ground, apache_group, metaq_broker
 
 # The heap and the collector of Kafka's start scripts.
 KAFKA_JVM = ["-server", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:MaxInlineLevel=15"]
 KAFKA_JVM += ["-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent"]
 KAFKA_CLUSTER_ID = "metaqComparesWithKafkA"
-SYNC_FLUSH = {"flushDiskType": "SYNC_FLUSH"}
+GET_BROKER_CONFIG = 26
 # The probe's log is a sparse file, and larger than what a run writes.
 PROBE_BYTES = 256 << 30
 
@@ -47,6 +47,10 @@ def free_addresses(count: int) -> list[str]:
     return [f"127.0.0.1:{free_port()}" for _ in range(count)]
 
 
+def on_disk(copies: int, needed: str = "all three") -> str:
+    return "on disk" if copies == 1 else f"on the disks of {needed} nodes"
+
+
 def start_nameserver(ground: Ground) -> str:
     """For one broker. It takes no part in the loads."""
     nameserver = cluster.MetaqNameServer(ground.metaq, ground.directory / "nameserver")
@@ -67,21 +71,29 @@ class RocketMQ(Peer):
 
 
 class Metaq(RocketMQ):
+    """It has its defaults, and what `--set` gives."""
+
     name = "metaq"
+    # As the running broker reports it.
+    is_sync_flush = False
+
+    def stores(self) -> str:
+        return on_disk(self.copies) if self.is_sync_flush else super().stores()
 
     def version(self) -> str:
         return version_of(self.ground.metaq)
 
     def start(self, ground: Ground) -> None:
         if self.copies == 1:
-            broker = metaq_broker(ground, start_nameserver(ground), **(SYNC_FLUSH if self.fsyncs else {}))
+            broker = metaq_broker(ground, start_nameserver(ground))
             self.servers = [ground.start(broker)]
             self.addresses = [broker.address]
-            return
-        trio = Trio(ground.metaq, ground.directory, {**SEGMENT, **ground.settings})
-        master = ground.stack.enter_context(trio.running()).whole().master
-        self.servers = [member.process.pid for member in trio.members]
-        self.addresses = [master.broker, *(member.broker for member in trio.members if member is not master)]
+        else:
+            trio = Trio(ground.metaq, ground.directory, {**SEGMENT, **ground.settings})
+            master = ground.stack.enter_context(trio.running()).whole().master
+            self.servers = [member.process.pid for member in trio.members]
+            self.addresses = [master.broker, *(member.broker for member in trio.members if member is not master)]
+        self.is_sync_flush = b"flushDiskType=SYNC_FLUSH" in remoting.call(self.addresses[0], GET_BROKER_CONFIG)[1]
 
 
 class Probe(Peer):
@@ -169,16 +181,38 @@ class Kafka(Peer):
         with ThreadPoolExecutor() as pool:
             self.servers = list(pool.map(start_node, range(self.copies)))
 
+    def with_fsyncs(self) -> Peer:
+        return SyncedKafka(self)
+
     def clear(self) -> None:
         """A restart would lose the compiled code, so this replaces the topic of sends. The backlog for pulls stays."""
         if not self.servers:
             super().clear()
             return
         output(self.command("delete", TOPIC))
-        files = f"*/logs/{TOPIC}-*"
+        files = f"*/logs/{self.stored_name(TOPIC)}-*"
         wait_until(lambda: not any(self.directory.glob(files)), cluster.START_SECONDS, "Kafka to delete its files")
         self.create(TOPIC)
         self.acknowledged[TOPIC] = 0
+
+
+class SyncedKafka(Kafka):
+    """Topics with `flush.messages=1` on the nodes of another peer, so that their JVMs are warmed up only once."""
+
+    name = "Kafka with fsync"
+
+    def __init__(self, host: Kafka) -> None:
+        super().__init__(host.ground, host.copies)
+        self.host = host
+        self.fsyncs = True
+
+    def start(self, ground: Ground) -> None:
+        self.directory = self.host.directory
+        self.addresses = self.host.addresses
+        self.servers = self.host.servers
+
+    def stored_name(self, topic: str) -> str:
+        return f"{topic}Synced"
 
 
 class Nats(Peer):
@@ -283,4 +317,6 @@ def peers_of(make: type[Peer], ground: Ground, copies: int, plan: Plan) -> list[
 
 
 def describe(peer: Peer) -> str:
-    return f"- {peer.name} {peer.version()} responds when it has the message {peer.stores()}."
+    synced = on_disk(peer.copies, "two of three" if isinstance(peer, Nats) else "all three")
+    stores = synced if peer.fsyncs and not isinstance(peer, Metaq) else peer.stores()
+    return f"- {peer.name} ({peer.version()}) responds when it has the message {stores}."

@@ -25,6 +25,7 @@ SEGMENT = {"mappedFileSizeCommitLog": 1 << 30}  # the default of both brokers
 # The collector of Apache's runbroker.sh. Its heap of 8 GB, all touched at the start, would only inflate the memory row.
 COLLECTOR = ["-XX:+UseG1GC", "-XX:G1HeapRegionSize=16m", "-XX:G1ReservePercent=25"]
 COLLECTOR += ["-XX:InitiatingHeapOccupancyPercent=30", "-XX:SoftRefLRUPolicyMSPerMB=0"]
+SYNC_FLUSH = {"flushDiskType": "SYNC_FLUSH"}
 USER = "bench"
 TLS = ("--tls-insecure",)
 GET_SYNC_STATE_DATA = 1006
@@ -106,20 +107,31 @@ def metaq_node(ground: Ground, **settings: str) -> Side:
     return Side("metaq", Cli(ground.metaq, nameserver.address), [ground.start(metaq)], metaq.address, grpc)
 
 
-def one_node(ground: Ground, with_proxy: bool = False, **settings: str) -> tuple[Side, Side]:
-    """Each broker has a NameServer of its own, which takes no part in the loads."""
+def apache_name(fsyncs: bool) -> str:
+    return f"Apache {toolchain.APACHE_VERSION}{' with SYNC_FLUSH' if fsyncs else ''}"
+
+
+def apache_node(ground: Ground, fsyncs: bool, with_proxy: bool) -> Side:
     classpath = toolchain.apache()
-    ours = metaq_node(ground, **settings)
-    second = cluster.MetaqNameServer(ground.metaq, ground.directory / "nameserver-2")
-    ground.start(second)
-    apache = cluster.ApacheBroker(classpath, ground.directory / "apache", [second.address], **SEGMENT, **settings)
-    theirs = Side("Apache", Cli(ground.metaq, second.address), [ground.start_optimized(apache)], apache.address)
-    if with_proxy:
-        proxy = ApacheProxy(classpath, ground.directory / "proxy", second.address)
-        theirs = replace(theirs, servers=[*theirs.servers, ground.start_optimized(proxy)], grpc=proxy.endpoint)
-    for side in (ours, theirs):
+    directory = ground.directory / ("apache-sync" if fsyncs else "apache")
+    nameserver = cluster.MetaqNameServer(ground.metaq, directory / "nameserver")
+    ground.start(nameserver)
+    settings = {**SEGMENT, **(SYNC_FLUSH if fsyncs else {})}
+    apache = cluster.ApacheBroker(classpath, directory / "broker", [nameserver.address], **settings)
+    servers = [ground.start_optimized(apache)]
+    side = Side(apache_name(fsyncs), Cli(ground.metaq, nameserver.address), servers, apache.address)
+    if not with_proxy:
+        return side
+    proxy = ApacheProxy(classpath, directory / "proxy", nameserver.address)
+    return replace(side, servers=[*servers, ground.start_optimized(proxy)], grpc=proxy.endpoint)
+
+
+def one_node(ground: Ground, fsyncs: tuple[bool, ...] = (False,), with_proxy: bool = False) -> list[Side]:
+    """One of Apache's brokers for each of `fsyncs`. Each broker has a NameServer, which takes no part in the loads."""
+    sides = [metaq_node(ground), *(apache_node(ground, each, with_proxy) for each in fsyncs)]
+    for side in sides:
         create_topics(side.cli)
-    return ours, theirs
+    return sides
 
 
 def metaq_trio(ground: Ground) -> tuple[Cli, list[int]]:
@@ -160,12 +172,12 @@ def apache_group(ground: Ground, **more: Any) -> tuple[ControllerNameServer, lis
 
 
 def apache_trio(ground: Ground) -> tuple[Cli, list[int]]:
-    nameserver, _, pids = apache_group(ground, **ACL_2, **INNER, **PROVIDERS)
+    nameserver, _, pids = apache_group(ground, **ACL_2, **INNER, **PROVIDERS, **SYNC_FLUSH)
     return Cli(ground.metaq, nameserver.address, ADMIN, tls=TLS), pids
 
 
-def three_nodes(ground: Ground) -> tuple[Side, Side]:
-    """With TLS, and a user whose rights are looked up. NameServers and controllers count as servers."""
+def three_nodes(ground: Ground) -> list[Side]:
+    """With an fsync of each copy, TLS, and a user with rights. NameServers and controllers count as servers."""
 
     def side(name: str, admin: Cli, servers: list[int]) -> Side:
         create_topics(admin)
@@ -173,21 +185,22 @@ def three_nodes(ground: Ground) -> tuple[Side, Side]:
         admin.run("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
         return Side(name, Cli(ground.metaq, admin.flags[1], USER, tls=TLS), servers)
 
-    return side("metaq", *metaq_trio(ground)), side("Apache", *apache_trio(ground))
+    return [side("metaq", *metaq_trio(ground)), side(apache_name(fsyncs=True), *apache_trio(ground))]
 
 
 @dataclass(frozen=True)
 class Setup:
-    start: Callable[[Ground], tuple[Side, Side]]
+    # Starts metaq, and then its rivals.
+    start: Callable[[Ground], list[Side]]
     loads: list[Load]
 
 
 SETUPS = {
     "node": Setup(
-        one_node, [loads.PIPELINED, loads.PARALLEL, loads.BATCH, loads.PARALLEL_BATCHES, loads.PULL, loads.LONE]
+        lambda ground: one_node(ground, fsyncs=(False, True)),
+        [loads.PIPELINED, loads.PARALLEL, loads.BATCH, loads.PARALLEL_BATCHES, loads.PULL, loads.LONE],
     ),
     "kinds": Setup(one_node, [loads.SMALL, loads.LARGE, loads.TIMED, loads.TRANSACTIONS]),
-    "sync": Setup(lambda ground: one_node(ground, flushDiskType="SYNC_FLUSH"), loads.SENDS),
     "pop": Setup(lambda ground: one_node(ground, with_proxy=True), [loads.POP, loads.GRPC]),
     "cluster": Setup(three_nodes, [*(replace(load, sends_max=100_000) for load in loads.SENDS), loads.PULL]),
 }

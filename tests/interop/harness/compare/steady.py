@@ -36,7 +36,7 @@ NOTES = """\
 Times are in µs from when a send was due, and medians of the rounds. A server falls behind if a message lacks its
 response or its delivery after 500 ms. Such a round counts as the slowest, and so does one with a send refused as busy.
 "Late" is how long after the due time the generator came to a send; the latencies include it. The control is the p99 of
-the probe's response at 10,000 a second, in the same rounds. In a row with fsync, all respond after the fsync."""
+the probe's response at 10,000 a second, in the same rounds. In a row with fsync, the peers wait for it too."""
 
 
 @dataclass(frozen=True)
@@ -83,10 +83,11 @@ def compare(name: str, ground: Ground, plan: Plan) -> None:
                 peers = peers_of(make, own, copies, plan)
                 probe = Probe(own, 1)
                 probe.clear()
-                descriptions += map(describe, [*peers, probe] if make is Metaq and copies == 1 else peers)
                 for rows in tables:
                     tell(f"{make.name}, {' and '.join(row.name for row in rows)}: warming up")
                     prepare(peers, rows, plan)
+                    if rows is tables[0]:
+                        descriptions += map(describe, [*peers, probe] if make is Metaq and copies == 1 else peers)
                     measure(name, peers, probe, {row: results[row] for row in rows}, plan)
         except ERRORS as error:
             tell(f"error: {make.name}: {error}")

@@ -18,7 +18,7 @@ NAME = "writer"
 SETTINGS = {"sessionThreads": "2"}
 LOADS = [loads.PIPELINED, loads.PARALLEL, loads.PARALLEL_BATCHES, loads.SMALL, loads.LARGE]
 LOADS += [loads.TIMED, loads.TRANSACTIONS, loads.GRPC]
-SYNC_LOADS = [loads.PIPELINED, loads.PARALLEL]
+ASYNC_LOADS = [loads.PIPELINED, loads.PARALLEL]
 LITE_NAMES = 10_000
 # The generator of lite sends takes a count, not a time.
 LITE_SENDS_PER_SECOND = 50_000
@@ -33,9 +33,9 @@ def measure(ground: Ground, rounds: int, seconds: float) -> None:
     print_head(["workload", "writer's thread, µs", "its range", "whole process, µs", "bound, messages/s"])
     for load in LOADS:
         print_row([load.name, *measure_load(ground, load, rounds, seconds)])
-    for load in SYNC_LOADS:
-        cells = measure_load(ground, load, rounds, seconds, flushDiskType="SYNC_FLUSH")
-        print_row([f"{load.name}, SYNC_FLUSH", *cells])
+    for load in ASYNC_LOADS:
+        cells = measure_load(ground, load, rounds, seconds, flushDiskType="ASYNC_FLUSH")
+        print_row([f"{load.name}, ASYNC_FLUSH", *cells])
     name = f"lite, {LITE_NAMES:,} names, {lite_broker.BODY_BYTES} B, 1 x {lite_broker.IN_FLIGHT}"
     print_row([name, *measure_lite(ground, rounds, seconds)])
     print(f"\n{NOTES}", flush=True)

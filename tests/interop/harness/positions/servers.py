@@ -16,20 +16,22 @@ from ..process import free_port
 # No queue is young, as in a log that has outgrown the memory.
 OLD_LOG = {"accessMessageInMemoryMaxRatio": 0}
 SMALL_INDEX = {"maxHashSlotNum": 1000, "maxIndexNum": 40000}
+# Otherwise a power cut would take no acknowledged message.
+UNSYNCED = {"flushDiskType": "ASYNC_FLUSH"}
 FAKETIME = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 # Of a record from an IPv4 address: its size and its store time.
 RECORD = struct.Struct(">i52xq")
 
 
 class Up(MetaqUp):
-    """One process with default settings but for the sizes of its files, and with one or several masters."""
+    """One process with small files and ASYNC_FLUSH, and with one or several masters."""
 
     def __init__(self, binary: Path, directory: Path, old_log: bool, masters: int) -> None:
         port = free_port(below=2, above=1, times=masters, step=PORTS_BETWEEN_GROUPS)
         self.masters = [f"127.0.0.1:{port + n * PORTS_BETWEEN_GROUPS}" for n in range(masters)]
         self.grpc = f"127.0.0.1:{free_port()}"
         self.hours_behind = 0  # of its wall clock, from its next start on
-        settings = {**SMALL_FILES, **SMALL_INDEX, **(OLD_LOG if old_log else {})}
+        settings = {**SMALL_FILES, **SMALL_INDEX, **UNSYNCED, **(OLD_LOG if old_log else {})}
         super().__init__(binary, directory, f"127.0.0.1:{free_port()}", self.masters[0], settings)
 
     def argv(self) -> list[str]:

@@ -27,6 +27,8 @@ async fn index_entries_of_tags_are_no_damage() {
         let mut log = fs::read(&path).unwrap();
         let at = log.windows(4).position(|bytes| bytes == b"KEYS").unwrap();
         log[at] = b'X';
+        let size = u32::from_be_bytes(*log.first_chunk().unwrap());
+        metaq::proto::message::seal::fill(&mut log[..size as usize]);
         fs::write(path, log).unwrap();
         let check = run(&["store", "check", text(root.path())]);
         assert!(check.says(if is_sound { "no corruption" } else { "has no key of that hash" }), "{check:?}");

@@ -135,7 +135,7 @@ async fn a_killed_master_is_missed_until_it_is_back_or_forgotten() {
 #[tokio::test]
 async fn a_killed_slave_is_a_warning_and_still_counts() {
     let cluster = Server::start_nameserver(&[]);
-    let master = start_broker(&cluster, "").await;
+    let master = start_broker(&cluster, "brokerRole=ASYNC_MASTER\n").await;
     let slave = cluster.start_broker("slave", &set_flags(&["brokerName=broker-a", "brokerId=1", "brokerRole=SLAVE"]));
     let stats = eventually(async || {
         let stats = json_of(&cluster, "cluster stats").await;
@@ -165,7 +165,7 @@ async fn two_masters_of_one_name_fail_until_one_stops() {
 #[tokio::test]
 async fn a_fenced_master_is_a_warning_also_after_its_restart() {
     let cluster = Server::start_nameserver(&[]);
-    let master = start_broker(&cluster, "").await;
+    let master = start_broker(&cluster, "brokerRole=ASYNC_MASTER\n").await;
     let slave = start_broker(&cluster, "brokerId=1\nbrokerRole=SLAVE\n").await;
     master.wait_in_sync(2).await;
     let promoted = cluster.run_async(&["broker", "promote", "broker-a", "--yes", "--force"]).await;

@@ -296,7 +296,9 @@ async fn counted(client: &Client) -> i64 {
 #[tokio::test]
 async fn a_timed_message_counts_once_also_if_it_is_written_again_or_recalled_twice() {
     let (env, ahead_ms) = world();
-    let broker = Broker::start_in(env, "timerMaxDelaySec=2592000\nrecallMessageEnable=true\n").await;
+    // The timer has to see each rewritten record at once, before the clock jumps again.
+    let settings = "timerMaxDelaySec=2592000\nrecallMessageEnable=true\nflushDiskType=ASYNC_FLUSH\n";
+    let broker = Broker::start_in(env, settings).await;
     let client = broker.client().await;
     let timed = |id| send_command("Orders", "x", &[("TIMER_DELAY_SEC", "864000"), ("UNIQ_KEY", id)]);
     client.get(timed("K1")).await;

@@ -31,9 +31,12 @@ fn variants(first: &str, second: &str) -> [Vec<u8>; 6] {
 
 #[test]
 fn byte_order_marks_line_ends_and_utf_16_are_read() {
-    for content in variants("flushDiskType=SYNC_FLUSH", "brokerName=a") {
+    for content in variants("flushDiskType=ASYNC_FLUSH", "brokerName=a") {
         let shown = printed("broker", &content, &[]);
-        assert_eq!((value(&shown, "flushDiskType"), value(&shown, "brokerName"), &*shown.err), ("SYNC_FLUSH", "a", ""));
+        assert_eq!(
+            (value(&shown, "flushDiskType"), value(&shown, "brokerName"), &*shown.err),
+            ("ASYNC_FLUSH", "a", "")
+        );
     }
     for content in variants("listenPort=7000", "orderMessageEnable=true") {
         let shown = printed("nameserver", &content, &[]);
@@ -59,9 +62,9 @@ async fn a_saved_change_keeps_the_encoding_and_the_line_ends() {
 #[test]
 fn a_pipe_is_read_to_its_end() {
     // More than a pipe holds at once.
-    let content = format!("{}flushDiskType=SYNC_FLUSH\n", "# comment\n".repeat(20_000));
+    let content = format!("{}flushDiskType=ASYNC_FLUSH\n", "# comment\n".repeat(20_000));
     let shown = run_command(metaq("broker -p -c /dev/stdin"), content).out;
-    assert!(shown.contains("flushDiskType=SYNC_FLUSH\n"), "{shown}");
+    assert!(shown.contains("flushDiskType=ASYNC_FLUSH\n"), "{shown}");
 }
 
 #[tokio::test]

@@ -129,25 +129,25 @@ async fn a_larger_max_message_size_counts_at_once() {
 fn health_names_each_saved_value_until_the_restart() {
     let data = TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &[]);
-    server.done("cluster config set broker-a flushDiskType=SYNC_FLUSH fileReservedTime=48");
+    server.done("cluster config set broker-a flushDiskType=ASYNC_FLUSH fileReservedTime=48");
     server.done("cluster config set nameserver scanNotActiveBrokerInterval=900 maxBrokers=77");
     let health = server.done("cluster health");
     for waiting in [
-        "wait for a restart: `flushDiskType=SYNC_FLUSH` (`ASYNC_FLUSH` is in effect)",
+        "wait for a restart: `flushDiskType=ASYNC_FLUSH` (`SYNC_FLUSH` is in effect)",
         "wait for a restart: `scanNotActiveBrokerInterval=900` (`5000` is in effect)",
     ] {
         assert!(health.contains(waiting), "{health}");
     }
     assert!(!health.contains("fileReservedTime") && !health.contains("maxBrokers"), "{health}");
     let flush = |server: &Server| server.json("cluster config broker-a -k flushDiskType")[0].clone();
-    assert_eq!(flush(&server)["inEffect"], "ASYNC_FLUSH");
+    assert_eq!(flush(&server)["inEffect"], "SYNC_FLUSH");
     server.stop();
 
     let server = Server::in_directory(data.path(), &[]);
     let restarted = flush(&server);
     assert_eq!(
         [&restarted["value"], &restarted["inEffect"]],
-        [&serde_json::json!("SYNC_FLUSH"), &serde_json::Value::Null]
+        [&serde_json::json!("ASYNC_FLUSH"), &serde_json::Value::Null]
     );
     assert!(!server.run("cluster health").says("wait for a restart"));
 }

@@ -10,16 +10,16 @@ use std::sync::Arc;
 use metaq::env::{Disk, Env};
 use metaq::store::checkpoint::Checkpoint;
 use metaq::store::snapshot::{self, Kind};
-use metaq::store::{open, OpenError, Opened, StoreOptions};
+use metaq::store::{open, FlushMode, OpenError, Opened, StoreOptions};
 
 use super::disk::{Call, Watch, WatchedDisk};
 use super::support::{Running, TestClock, QUEUE_FILE, START};
 use crate::mem_disk::{now, MemDisk};
 
-/// A segment holds nine records of [`send`].
+/// A segment holds seven records of [`send`].
 pub const SEGMENT: u64 = 1024;
 /// The size of a record of [`send`].
-pub const RECORD: u64 = 103;
+pub const RECORD: u64 = 133;
 
 pub struct Folder {
     pub disk: MemDisk,
@@ -62,6 +62,7 @@ impl Folder {
             queue_file_size: QUEUE_FILE,
             index_slots: 4,
             index_entries: 8,
+            flush: FlushMode::Async,
             ..StoreOptions::new(root)
         };
         let mut env = metaq::env::real::env().with_open_files_max(1024);

@@ -59,7 +59,7 @@ fn a_table_that_does_not_fit_the_log_is_removed_for_good() {
         let mut folder = crashed.copy();
         edit_table(&mut folder, edit);
         folder.put("queueTable.bak", &folder.get("queueTable"));
-        assert_eq!(folder.open().firsts("T", 0), [9, 10, 11], "{case}");
+        assert_eq!(folder.open().firsts("T", 0), [7, 8, 9, 10, 11], "{case}");
         folder.cut_power();
         assert!(!folder.exists("queueTable") && !folder.exists("queueTable.bak"), "{case}");
     }
@@ -77,7 +77,7 @@ fn a_short_queue_is_rebuilt_from_the_start_if_its_last_entry_is_not_its_own() {
     let mut closed = Folder::closed_with(8);
     let of_deleted_topic = entry(&closed, "T/0", 7);
     closed.remove("consumequeue/T");
-    closed.put_tombstone("T", 8 * RECORD);
+    closed.put_tombstone("T", SEGMENT + RECORD);
     let mut running = closed.open();
     for (topic, id, count) in [("T", 0, 9), ("T", 1, 8), ("U", 0, 8)] {
         send(&mut running, topic, id, 0..count);

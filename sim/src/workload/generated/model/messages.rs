@@ -9,8 +9,7 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::world::Verdict;
 
-/// The name of the checker for messages that must not be in a queue. A delayed message may be there twice if its broker
-/// lost a master after the send.
+/// The name of the checker for messages that must not be in a queue.
 pub(crate) const SHOWN: &str = "a queue shows only what was sent to it, is due, and was not taken back or deleted";
 /// The name of the checker for lost or moved messages. A delayed or timed message must be there [`LATE`] after its due
 /// time, or after the last fault.
@@ -159,7 +158,7 @@ impl Model {
         let mut most = 0_u64;
         for (number, sent) in self.sent_to(topic.name) {
             if sent.queue.is_none_or(|own| own == queue) && self.objection(topic, number, sent, read).is_none() {
-                most = most.saturating_add(if self.may_repeat(sent) { u64::MAX } else { 1 });
+                most = most.saturating_add(if sent.kind == Kind::Retried { u64::MAX } else { 1 });
             }
         }
         least..=most
@@ -191,7 +190,7 @@ impl Model {
         if sent.queue.is_some_and(|queue| queue != place.queue) {
             return object(SHOWN, "it was sent to another queue");
         }
-        if let Some(other) = sent.places.first().filter(|_| !self.may_repeat(sent)) {
+        if let Some(other) = sent.places.first().filter(|_| sent.kind != Kind::Retried) {
             return object(KEPT, &format!("it was at {other:?} before"));
         }
         let send = self.calls[sent.call];
@@ -218,7 +217,7 @@ impl Model {
         if place.offset >= most {
             return object(SHOWN, &format!("that queue has {most} messages at most"));
         }
-        let may_repeat = self.may_repeat(sent);
+        let may_repeat = sent.kind == Kind::Retried;
         let sent = self.messages.get_mut(&(topic, number)).expect("it was found above");
         sent.places.push(place);
         sent.broker = sent.broker.or((!may_repeat).then_some(place.broker));
@@ -292,12 +291,5 @@ impl Model {
     pub fn decisions(&self, number: Message, commits: bool) -> impl Iterator<Item = &Call> {
         let all = self.writers(&Fact::Decision(number)).filter(move |(_, value)| **value == exactly(commits));
         all.map(|(call, _)| call)
-    }
-
-    fn may_repeat(&self, sent: &Sent) -> bool {
-        let is_later = |(broker, at): (&usize, &Duration)| {
-            sent.broker.is_none_or(|own| own == *broker) && self.calls[sent.call].requested_at <= *at
-        };
-        sent.kind == Kind::Retried || matches!(sent.kind, Kind::Delayed(_)) && self.master_lost_at.iter().any(is_later)
     }
 }

@@ -35,7 +35,7 @@ pub async fn commit(c: &mut Client) -> Taken {
         model.master_lost_at.contains_key(&topic.broker)
             || model.may_change(&Fact::Deletion(topic), Duration::ZERO, NEVER)
     });
-    let intent = intent.may_fail(may_be_reused && offset > 0).writes(fact.clone(), exactly(offset), Hold::Lazy);
+    let intent = intent.may_fail(may_be_reused && offset > 0).writes(fact.clone(), exactly(offset), Hold::Saved);
     let (call, answer) = c.ask(intent, requests::commit(group.name, topic.name, queue, offset)).await?;
     // A remark means that the commit may be ignored: after a reset, commits take effect only once the group has pulled
     // from the new offset (INV-ORD-3).

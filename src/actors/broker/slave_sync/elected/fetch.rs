@@ -101,14 +101,15 @@ impl Fetch<'_> {
 
         let begun = self.node.now();
         let mut delays = None;
-        match seen.filter(|_| !was_reset && begun < self.rests_until) {
+        let needs_offsets = was_reset || news.commits.as_ref().is_some_and(|commits| commits.entries.is_none());
+        match seen.filter(|_| !needs_offsets && begun < self.rests_until) {
             Some(seen) => {
                 fetched.defers_offsets = seen.offsets != marks.offsets;
                 news.marks.offsets = seen.offsets;
                 news.marks.delays = seen.delays;
             }
             None => {
-                let wants_offsets = was_reset || moved(|marks| marks.offsets);
+                let wants_offsets = needs_offsets || moved(|marks| marks.offsets);
                 fetched.offsets = self.pages(wants_offsets, request::GET_ALL_CONSUMER_OFFSET).await?;
                 delays = self.table(moved(|marks| marks.delays), request::GET_ALL_DELAY_OFFSET).await?;
                 fetched.progress_ms = (wants_offsets || delays.is_some()).then(|| self.node.now().since(begun));

@@ -168,6 +168,8 @@ impl Mirror {
             rests_until: node.now(),
             numbered_at: None,
         };
+        // A standby holds offsets back until it has their log, and no commit waits for it.
+        session.question.commits = self.failover.standby.is_none().then_some(0);
         let mut failures = 0;
         let mut trouble = Trouble::default();
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
@@ -230,6 +232,7 @@ impl Mirror {
         let stamp = fetched.news.stamp;
         let marks = fetched.news.marks;
         let moment = fetched.news.moment;
+        let commits = fetched.news.commits.as_ref().map(|commits| commits.count);
         // Clear `seen`, so that after a failure from here on every table is fetched and saved again.
         let is_whole = session.question.seen.take().is_none_or(|seen| seen.run != marks.run);
         if let Some(took_ms) = fetched.progress_ms {
@@ -255,6 +258,7 @@ impl Mirror {
         saved?;
         session.question.stamp = stamp;
         session.question.seen = Some(marks);
+        session.question.commits = commits.or(session.question.commits);
         if let Some((copy, (time, confirmed))) = self.failover.standby.as_ref().zip(moment) {
             lock(&copy.freshness).on_tables_saved(time, confirmed);
         }
@@ -341,6 +345,12 @@ impl Mirror {
         let time = news.moment.map(|(time, _)| time);
         if let Some(copy) = self.failover.standby.as_ref().filter(|_| offsets.is_none() && !defers_offsets) {
             lock(&copy.offsets).on_unchanged(time);
+        }
+        // Whole offsets were fetched after these entries, so they are applied after them.
+        match news.commits.filter(|_| !node.env.canary(Canary::CommitsNotCopied)).map(|commits| commits.entries) {
+            Some(Some(entries)) => tables.offsets().mirror_awaited(entries, node.now(), &mut effects),
+            Some(None) => effects.push(Effect::PersistOffsets),
+            None => {}
         }
         if let Some(mut master) = offsets {
             if let Some(copy) = &self.failover.standby {

@@ -9,7 +9,7 @@ use futures::future::select;
 
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::broker::table_copy::{StillMaster, TableChangeRequest, TableChanges};
+use crate::broker::table_copy::{Commits, StillMaster, TableChangeRequest, TableChanges};
 use crate::broker::BrokerError;
 
 /// How often a slave's long poll checks for changes that send no notification, and for a closed connection.
@@ -81,6 +81,7 @@ pub(crate) async fn news(
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
             let (groups, starts) =
                 seen.and_then(|seen| tables.groups().delta(seen.groups, question.takes_starts)).unzip();
+            let commits = question.commits.map(|count| Commits::of(&tables.offsets(), seen.and(Some(count))));
             let settings = node.settings();
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
             return Ok(TableChanges {
@@ -90,6 +91,7 @@ pub(crate) async fn news(
                 topics,
                 groups,
                 starts: starts.unwrap_or_default(),
+                commits,
                 writable: Some(settings.config.is_writable()),
                 retirement: Some(settings.extra.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),

@@ -79,7 +79,7 @@ mod tests {
     use crate::env::{real, Env, Millis, Published};
     use crate::proto::message::{encode_record, patch_offsets, NewRecord};
     use crate::proto::{PhysicalOffset, QueueOffset};
-    use crate::store::{Opened, StoreOptions};
+    use crate::store::{FlushMode, Opened, StoreOptions};
 
     /// Where the log of [`open_copy`] ends.
     const END: u64 = 100;
@@ -104,8 +104,13 @@ mod tests {
         let mut bytes = Vec::new();
         encode_record(&mut bytes, &message).unwrap();
         patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(0), Millis(1));
-        let options =
-            StoreOptions { segment_size: 4096, queue_file_size: 160, index_enabled: false, ..StoreOptions::new(root) };
+        let options = StoreOptions {
+            segment_size: 4096,
+            queue_file_size: 160,
+            index_enabled: false,
+            flush: FlushMode::Async,
+            ..StoreOptions::new(root)
+        };
         let mut opened = crate::store::open(env, options).await.unwrap();
         opened.writer.set_following(true);
         opened.writer.append_replicated(PhysicalOffset(0), &bytes).await.unwrap();

@@ -59,7 +59,7 @@ fn an_offset_falls_no_further_than_its_queue() {
 }
 
 #[test]
-fn a_lost_master_excuses_only_its_own_delayed_messages_and_locks_for_a_time() {
+fn a_lost_master_excuses_only_its_own_locks_and_no_second_delivery() {
     for (broker, at, is_excused) in [(0, 105, true), (0, 5, false), (1, 105, false)] {
         let model = &mut Model::default();
         send(model, 100, 1, Kind::Delayed(seconds(1)));
@@ -68,7 +68,7 @@ fn a_lost_master_excuses_only_its_own_delayed_messages_and_locks_for_a_time() {
         let read = done(model, 110);
         let again = model.saw_message(&read, TOPIC.name, 1, Place { offset: 1, ..FIRST });
         let refusal = model.saw_lock(&read, (TOPIC, 0), "client", false);
-        assert_eq!([again.is_ok(), refusal.is_ok()], [is_excused; 2], "broker {broker} at {at}");
+        assert_eq!([again.is_ok(), refusal.is_ok()], [false, is_excused], "broker {broker} at {at}");
     }
 }
 
