@@ -20,13 +20,13 @@ from .folder import in_folder
 from .load import Shape
 from .matrix import cells, delivery, events, new_groups
 
-# The Debian package of each program.
+# What provides each program: a Debian package, or a toolchain.
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
-FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
+FOR_CLIENTS = {"java": "JDK 25", "mvn": "Maven 3.10"}
 FOR_SOAK = FOR_HOSTS | FOR_CLIENTS | {"curl": "curl"}
 FOR_BUCKET = FOR_SOAK | {"openssl": "openssl"}
 FOR_LONG_LINK = {"wirefilter": "vde2"}
-FOR_MATRIX = FOR_HOSTS | FOR_CLIENTS | {"go": "golang-go", "node": "nodejs", "npm": "npm"}
+FOR_MATRIX = FOR_HOSTS | FOR_CLIENTS | {"go": "Go 1.27", "node": "Node 26", "npm": "npm"}
 ROUTE_POLL_SECONDS = 30
 
 
@@ -208,7 +208,7 @@ def lacking(options: argparse.Namespace, programs: dict[str, str]) -> str | None
     if os.geteuid() != 0:
         return "only root can make the hosts' namespaces; run this with sudo"
     if packages := [package for program, package in programs.items() if not shutil.which(program)]:
-        return f"programs are missing; run `apt-get install {' '.join(packages)}`"
+        return f"programs are missing; install {', '.join(packages)}"
     for binary in filter(None, (options.binary, options.old)):
         if not os.access(binary, os.X_OK):
             return f"no binary at {binary}; build one with `cargo build --release`"

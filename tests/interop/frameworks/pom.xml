@@ -2,15 +2,13 @@
 <!-- Spring applications. Each profile is one framework, with the client that -Drocketmq.version names. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>metaq.interop</groupId>
+  <parent>
+    <groupId>metaq</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
   <artifactId>framework-drivers</artifactId>
-  <version>1</version>
-
-  <properties>
-    <output.directory>${project.basedir}/target</output.directory>
-    <maven.compiler.release>17</maven.compiler.release>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-  </properties>
 
   <dependencyManagement>
     <dependencies>
@@ -56,6 +54,8 @@
       <properties>
         <framework>oldstarter</framework>
         <boot.version>2.7.18</boot.version>
+        <!-- This Spring cannot read the class files of Java 25. -->
+        <maven.compiler.release>17</maven.compiler.release>
         <rocketmq.version>4.9.1</rocketmq.version>
       </properties>
       <dependencies>
@@ -71,6 +71,8 @@
       <properties>
         <framework>stream</framework>
         <boot.version>3.2.9</boot.version>
+        <!-- This Spring cannot read the class files of Java 25. -->
+        <maven.compiler.release>17</maven.compiler.release>
         <rocketmq.version>5.3.1</rocketmq.version>
       </properties>
       <dependencies>
@@ -84,25 +86,14 @@
   </profiles>
 
   <build>
-    <directory>${output.directory}</directory>
     <plugins>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.11.0</version>
         <configuration>
           <includes>
             <include>interop/*.java</include>
             <include>interop/${framework}/*.java</include>
           </includes>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.0</version>
-        <configuration>
-          <outputFile>${output.directory}/classpath.txt</outputFile>
         </configuration>
       </plugin>
     </plugins>

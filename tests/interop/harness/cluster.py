@@ -1,7 +1,5 @@
 """NameServers and brokers of both makes, as processes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -27,7 +25,9 @@ BROKER_SETTINGS = {
 
 START_SECONDS = 90
 
-_JAVA_17 = [
+# Without these, Java warns on stderr of Netty, fastjson and the compression libraries.
+JAVA_WITHOUT_WARNINGS = ["--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED"]
+_JAVA_INTERNALS = [
     "--add-exports=java.base/sun.nio.ch=ALL-UNNAMED",
     "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
     "--add-opens=java.base/java.nio=ALL-UNNAMED",
@@ -38,7 +38,8 @@ def java_argv(classpath, home, main, *arguments, heap="256m", properties=()):
     return (
         ["java", f"-Xmx{heap}", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", f"-Duser.home={home}"]
         + [f"-D{p}" for p in properties]
-        + _JAVA_17
+        + JAVA_WITHOUT_WARNINGS
+        + _JAVA_INTERNALS
         + ["-cp", classpath, main, *map(str, arguments)]
     )
 

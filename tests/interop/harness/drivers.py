@@ -3,6 +3,7 @@
 import threading
 
 from . import toolchain
+from .cluster import JAVA_WITHOUT_WARNINGS
 from .process import Child
 
 PHASE_SECONDS = 240
@@ -98,7 +99,7 @@ def java_argv(version, *properties):
         classpath = toolchain.java(toolchain.HERE / "java", version)
         options = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home={home}"]
         options += [f"-D{p}" for p in properties]
-        return ["java", *options, "-cp", classpath, "interop.Driver"]
+        return ["java", *options, *JAVA_WITHOUT_WARNINGS, "-cp", classpath, "interop.Driver"]
 
     return make
 

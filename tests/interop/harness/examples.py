@@ -1,7 +1,5 @@
 """The group `examples`: the tutorial, and the commands and Java lines of the feature pages, as a reader runs them."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable
@@ -13,7 +11,7 @@ from typing import Any
 
 from . import toolchain
 from .cli import Cli, expect_equal
-from .cluster import MetaqUp, java_argv
+from .cluster import JAVA_WITHOUT_WARNINGS, MetaqUp, java_argv
 from .process import Child, free_port, wait_until
 from .report import Report
 from .terminal import OMITTED, Step, Terminal, steps_of
@@ -133,7 +131,7 @@ def tutorial_works(example: Example) -> None:
 
     terminal = example.open_terminal()
     # Short-lived JVMs take less CPU time with these flags. The clients' logs go to the home folder.
-    flags = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+    flags = " ".join(["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *JAVA_WITHOUT_WARNINGS])
     terminal.play(Step(f'export MAVEN_OPTS="$MAVEN_OPTS {flags}"'))
     terminal.play(Step(f"shopt -s expand_aliases; alias java='java {flags} -Duser.home={example.directory}'"))
     for step in page_steps("docs/tutorial.md"):

@@ -14,9 +14,9 @@ APACHE_VERSION = "5.3.3"
 # Of the broker and the remoting client where lite topics are needed.
 APACHE_LITE_VERSION = "5.5.1"
 KAFKA_VERSION = "4.4.0"
-NATS_MODULE = "github.com/nats-io/nats-server/v2@v2.15.3"
+NATS_MODULE = "github.com/nats-io/nats-server/v2@v2.15.4"
 REDIS_PACKAGE = "redis-server=8.8.0"
-MATPLOTLIB = "matplotlib==3.10.7"
+MATPLOTLIB = "matplotlib==3.11.2"
 PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a shared library
 JAVA_SDK_VERSION = "5.2.2"
 SPRING_STARTER_VERSION = "2.3.6"
@@ -50,7 +50,7 @@ def java(source: Path, version: str, profile: str = "", product: str = "rocketmq
             source,
         )
 
-    _once(out, [source / "pom.xml", source / "src"], build)
+    _once(out, [HERE.parent / "pom.xml", source / "pom.xml", source / "src"], build)
     return f"{out / 'classes'}:{(out / 'classpath.txt').read_text().strip()}"
 
 

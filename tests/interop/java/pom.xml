@@ -2,15 +2,16 @@
 <!-- The official Java client, in the version that -Drocketmq.version names. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>metaq.interop</groupId>
+  <parent>
+    <groupId>metaq</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
   <artifactId>java-driver</artifactId>
-  <version>1</version>
 
   <properties>
     <rocketmq.version>5.3.2</rocketmq.version>
-    <output.directory>${project.basedir}/target</output.directory>
-    <maven.compiler.release>17</maven.compiler.release>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 
   <dependencies>
@@ -25,23 +26,4 @@
       <version>${rocketmq.version}</version>
     </dependency>
   </dependencies>
-
-  <build>
-    <directory>${output.directory}</directory>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.11.0</version>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.0</version>
-        <configuration>
-          <outputFile>${output.directory}/classpath.txt</outputFile>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

@@ -2,22 +2,23 @@
 <!-- The gRPC SDK for Java, in the version that -Drocketmq.version names, and the remoting client beside it. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>metaq.interop</groupId>
+  <parent>
+    <groupId>metaq</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
   <artifactId>sdk-agents</artifactId>
-  <version>1</version>
 
   <properties>
-    <output.directory>${project.basedir}/target</output.directory>
     <further.agent>RemotingAgent</further.agent>
-    <maven.compiler.release>17</maven.compiler.release>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 
   <dependencies>
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.9.0</version>
+      <version>2.15.0</version>
     </dependency>
   </dependencies>
 
@@ -126,26 +127,15 @@
   </profiles>
 
   <build>
-    <directory>${output.directory}</directory>
     <plugins>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.11.0</version>
         <configuration>
           <includes>
             <include>interop/Agent.java</include>
             <include>interop/RemotingAgent.java</include>
             <include>interop/${further.agent}.java</include>
           </includes>
-        </configuration>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.0</version>
-        <configuration>
-          <outputFile>${output.directory}/classpath.txt</outputFile>
         </configuration>
       </plugin>
     </plugins>

@@ -2,13 +2,16 @@
 <!-- Kafka's server, and a logger for its errors. The harness passes kafka.version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>metaq.interop</groupId>
+  <parent>
+    <groupId>metaq</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../pom.xml</relativePath>
+  </parent>
   <artifactId>kafka-server</artifactId>
-  <version>1</version>
 
   <properties>
-    <output.directory>${project.basedir}/target</output.directory>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <slf4j.version>2.0.20</slf4j.version>
   </properties>
 
   <dependencies>
@@ -19,27 +22,13 @@
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>${slf4j.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>${slf4j.version}</version>
     </dependency>
   </dependencies>
-
-  <build>
-    <directory>${output.directory}</directory>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.11.0</version>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.0</version>
-        <configuration>
-          <outputFile>${output.directory}/classpath.txt</outputFile>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>
