@@ -8,6 +8,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -86,10 +87,8 @@ func main() {
 }
 
 func chosen(name string, wanted []string) bool {
-	for _, w := range wanted {
-		if w == name {
-			return true
-		}
+	if slices.Contains(wanted, name) {
+		return true
 	}
 	all := len(wanted) == 0 || wanted[0] == "all"
 	return all && !strings.HasSuffix(name, "-after")

@@ -1,3 +1,3 @@
 module metaq/interop/peers
 
-go 1.24
+go 1.27
