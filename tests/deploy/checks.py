@@ -4,7 +4,7 @@ import shlex
 import subprocess
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from harness import toolchain
 from harness.sdk.agent import Failed
@@ -18,7 +18,6 @@ COMMAND_SECONDS = 660
 # Named steps, each of which builds on the one before it.
 Checks = list[tuple[str, Callable[[], object]]]
 Json = dict[str, Any]
-T = TypeVar("T")
 
 
 def run(argv: Sequence[str], stdin: str = "") -> str:
@@ -28,7 +27,7 @@ def run(argv: Sequence[str], stdin: str = "") -> str:
     return done.stdout
 
 
-def eventually(action: Callable[[], T]) -> T:
+def eventually[T](action: Callable[[], T]) -> T:
     """Repeats the action until it raises nothing."""
     deadline = time.monotonic() + WAIT_SECONDS
     while True:

@@ -4,8 +4,6 @@
 The reference is a SYNC_MASTER with `inSyncReplicas=3`, two slaves and a NameServer. Both run throughout and take turns.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -4,8 +4,6 @@
 The run fails if `metaq audit` finds a broken promise, if sends pause for more than 10 s, or if a node does not rejoin.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -92,7 +92,7 @@ def _range(figures: Sequence[Figure]) -> str:
 def table(titles: list[str], lines: list[list[str]]) -> str:
     widths = [max(map(len, column)) for column in zip(titles, *lines, strict=True)]
     rows = [titles, ["-" * width for width in widths], *lines]
-    return "\n".join("| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows)
+    return "\n".join("| " + " | ".join(map(str.ljust, row, widths, strict=True)) + " |" for row in rows)
 
 
 def log_failures(load: Load) -> None:

@@ -5,7 +5,6 @@ import json
 import math
 import os
 import resource
-import select
 import signal
 import subprocess
 import tempfile
@@ -81,11 +80,13 @@ def _wait(process: subprocess.Popen[bytes], limits: Limits) -> float:
         resource.prlimit(process.pid, resource.RLIMIT_CPU, (math.ceil(limits.cpu_s), math.ceil(limits.cpu_s)))
         resource.prlimit(process.pid, resource.RLIMIT_DATA, (MEMORY_BYTES, MEMORY_BYTES))
     deadline = time.monotonic() + limits.wall_s
-    with open(os.pidfd_open(process.pid)) as has_ended:
-        while time.monotonic() < deadline and not INTERRUPTED.is_set():
-            if select.select([has_ended], [], [], WATCH_EVERY_S)[0]:
-                break
+    # The process stays a zombie until `wait4`, so that no other process gets its id.
+    waiter = threading.Thread(target=os.waitid, args=(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT))
+    waiter.start()
+    while waiter.is_alive() and time.monotonic() < deadline and not INTERRUPTED.is_set():
+        waiter.join(WATCH_EVERY_S)
     os.killpg(process.pid, signal.SIGKILL)
+    waiter.join()
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
     if INTERRUPTED.is_set():

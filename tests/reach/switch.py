@@ -24,7 +24,7 @@ SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 @dataclass(frozen=True)
 class Trial:
     outcome: Outcome
-    slots: "array[int]"
+    slots: array[int]
 
     def executed(self) -> list[int]:
         return [number for number, slot in enumerate(self.slots) if number and slot & EXECUTED]

@@ -1,16 +1,14 @@
 """Spring applications: the Boot starter, and Spring Cloud Stream's binder."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re
-import sys
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
+
+from production.network import Network, address
 
 from . import toolchain
 from .cli import Cli
@@ -19,9 +17,6 @@ from .drivers import Driver
 from .failover.trio import SMALL_FILES
 from .process import Child, wait_until
 from .report import Report
-
-if TYPE_CHECKING:
-    from production.network import Network
 
 CUT_OFF = "cut-off-master"
 NODES = ("a", "b", "c")
@@ -152,13 +147,11 @@ def cut_off_master(hosts: Hosts, driver: Driver, directory: Path) -> None:
 
 def run_cut_off(report: Report, binary: Path, directory: Path) -> None:
     driver = Driver("spring-starter-2.2.1", ["java", "mvn", "unshare", "ip", "nft"], OLD_STARTER.argv)
-    if os.geteuid() != 0 or sys.version_info < (3, 10):
-        report.skip("metaq", driver.name, CUT_OFF, "needs root and Python 3.10")
+    if os.geteuid() != 0:
+        report.skip("metaq", driver.name, CUT_OFF, "needs root")
         return
     if not driver.prepare(report, "metaq"):
         return
-    # The other groups also run on Python 3.9, which cannot import this.
-    from production.network import Network, address
 
     # There is no DNS server, so a look-up fails at once.
     with contextlib.closing(Network(directory, resolver="127.0.0.1")) as network:

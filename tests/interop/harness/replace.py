@@ -1,7 +1,5 @@
 """`metaq broker replace`: from three DLedger brokers at Apache's NameServer, under a Java client's load."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor

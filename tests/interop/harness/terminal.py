@@ -1,7 +1,5 @@
 """Types the commands of a page into one Bash, and compares what they print with the page."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

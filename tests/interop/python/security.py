@@ -40,7 +40,7 @@ def refused_pull(name: str) -> None:
     scene = Scene(name)
     queue = _CMessageQueue(GUARDED.encode(), b"broker-a", 0)
 
-    def pulled(user: "tuple[str, str] | None", group: str) -> int:
+    def pulled(user: tuple[str, str] | None, group: str) -> int:
         scene.credentials, scene.group = user, group
         consumer = scene.pull_consumer()
         count = dll.Pull(consumer._handle, ctypes.pointer(queue), b"*", 0, 32).size

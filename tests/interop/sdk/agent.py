@@ -123,7 +123,7 @@ def send(producer: rocketmq.Producer, request: Json) -> Json:
     return {"id": receipt.message_id, "handle": receipt.recall_handle, "transaction": receipt.transaction_id}
 
 
-def subscribe(consumer: "rocketmq.LitePushConsumer | rocketmq.LiteSimpleConsumer", request: Json) -> None:
+def subscribe(consumer: rocketmq.LitePushConsumer | rocketmq.LiteSimpleConsumer, request: Json) -> None:
     """With the remedies of docs/lite.md for the SDK's two faults."""
     deadline = time.monotonic() + SETTINGS_SECONDS
     names = list(request["names"])

@@ -1,7 +1,5 @@
 """The groups, their members, and the causes that docs/reference/lag.md promises for each."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ..security.scene import secret

@@ -1,7 +1,5 @@
 """The checks: one wait serves all groups, which are then sampled three times."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys
@@ -79,7 +77,7 @@ def take_samples(scene: Scene) -> Samples:
     with ThreadPoolExecutor(2) as pool:
         for number in range(SAMPLES):
             time.sleep(max(began + number * SAMPLE_SECONDS - time.monotonic(), 0))
-            for group, taken in zip(samples, pool.map(sample, samples)):  # noqa: B905 (Python 3.9 has no `strict`)
+            for group, taken in zip(samples, pool.map(sample, samples), strict=True):
                 samples[group].append(taken)
     (scene.directory / "samples.json").write_text(json.dumps(samples, default=asdict, indent=1))
     return samples

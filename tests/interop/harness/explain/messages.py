@@ -1,7 +1,5 @@
 """Each state of `message explain` that clients can bring about within a run."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Two masters with access control, and the clients of all cases."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

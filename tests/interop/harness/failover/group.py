@@ -1,7 +1,5 @@
 """The checks of the group `failover`."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Each check starts a new client. Its route leads to the master, and it will not a
 below, only a slave's relay or a standby route can have served it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import time

@@ -1,7 +1,5 @@
 """Apache's `mqadmin` commands for controllers. What they print has to agree with what metaq's controllers say."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Three equal processes, and what their controllers say about them."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

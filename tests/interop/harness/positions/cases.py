@@ -1,7 +1,5 @@
 """Each case plays its events, and notes what its consumer groups are owed."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

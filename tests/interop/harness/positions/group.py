@@ -1,7 +1,5 @@
 """The group `positions`. Its cases mostly wait, so they run side by side, each with servers of its own."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """One case's topic, its producer and its consumer groups, and what is checked for each group."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 import time

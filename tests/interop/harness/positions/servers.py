@@ -1,7 +1,5 @@
 """`metaq up`, and what can happen to its disk and its clock."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

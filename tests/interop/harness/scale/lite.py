@@ -1,7 +1,5 @@
 """What many lite topics cost one broker: at rest, at a start after a crash, and for each send and receive."""
 
-from __future__ import annotations
-
 import math
 import statistics
 import time

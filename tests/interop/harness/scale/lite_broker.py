@@ -1,7 +1,5 @@
 """One broker of either make with a lite parent, and the load generator that drives it."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from pathlib import Path

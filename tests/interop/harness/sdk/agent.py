@@ -37,8 +37,6 @@ For lite topics, Java and Python also start a `litePush` or `liteSimple` consume
 `litePush`. The agent `go-checkout` is `go` with a newer SDK, and adds `push`, `litePush` and `liteSimple`.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os
@@ -48,7 +46,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from .. import toolchain
 from ..cluster import java_argv
@@ -133,7 +131,7 @@ class Agent:
             )
         threading.Thread(target=self._read, daemon=True).start()
 
-    def __enter__(self) -> Agent:  # noqa: PYI034 (Python 3.9 has no Self)
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

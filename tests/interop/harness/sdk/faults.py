@@ -3,8 +3,6 @@
 Most checks wait for minutes, so all run side by side.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

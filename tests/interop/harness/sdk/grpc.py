@@ -1,7 +1,5 @@
 """The group `grpc`: the official SDKs against metaq's gRPC port."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The group `lite`: lite topics with the SDKs for Java and Python, and with Java's remoting client."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The uses of lite topics: replies to one subscriber, workers that share all names, and reading one name by offset."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """nginx with a plain `grpc_pass`, which opens a connection for each call."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from pathlib import Path

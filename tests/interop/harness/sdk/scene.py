@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Self
 
 from .. import remoting
 from ..cluster import BROKER_SETTINGS, MetaqUp
@@ -55,7 +56,7 @@ class Scene:
         self.queues = QUEUES
         self.clients: list[Client] = []
 
-    def __enter__(self) -> "Scene":  # noqa: PYI034 (Python 3.9 has no Self)
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

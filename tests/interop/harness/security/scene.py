@@ -51,7 +51,7 @@ class Cli:
         self.env = {key: value for key, value in os.environ.items() if not key.startswith("METAQ_")}
         self.env.update(NO_COLOR="1", METAQ_SECRET=password or secret(user))
 
-    def attempt(self, *words: str, **env: str) -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *words: str, **env: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [str(self.binary), *words, *self.flags],
             stdin=subprocess.DEVNULL,

@@ -121,7 +121,7 @@ class Scene:
         expect("-secret" not in printed, f"{command} prints a secret: {printed}")
         return printed
 
-    def change(self, *words: str, at: "list[str] | None" = None) -> None:
+    def change(self, *words: str, at: list[str] | None = None) -> None:
         """A command of the administrator that both brokers have to confirm, or those `at`."""
         printed = self.printed(ADMIN, secret(ADMIN), *words, "-c", CLUSTER)
         confirmed = re.findall(r" to (\S+) success", printed)
