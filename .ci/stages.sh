@@ -45,8 +45,5 @@ cargo_deny() {
   target/cargo-deny/bin/cargo-deny --locked "$@"
 }
 
-# Puts a Rust on the PATH that has the libraries for ARM and macOS.
-use_cross_rust() {
-  install_from_conda target/rust-cross rust=1.94 rust-std-aarch64-unknown-linux-gnu rust-std-{aarch64,x86_64}-apple-darwin
-  PATH=$PWD/target/rust-cross/bin:$PATH
-}
+# Gives Rust the libraries for ARM and macOS. It needs rustup.
+use_cross_rust() { rustup target add aarch64-unknown-linux-gnu {aarch64,x86_64}-apple-darwin; }

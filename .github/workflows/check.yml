@@ -13,7 +13,7 @@ permissions:
 jobs:
   lint:
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
@@ -28,7 +28,7 @@ jobs:
   tests:
     runs-on: ubuntu-24.04
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Reaps the servers that tests have killed.
       options: --init
     timeout-minutes: 60

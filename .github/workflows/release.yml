@@ -25,7 +25,7 @@ jobs:
       matrix:
         target: [linux-x86_64, linux-aarch64, macos-x86_64, macos-aarch64]
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
@@ -60,7 +60,7 @@ jobs:
   publish:
     needs: [check, first-steps]
     runs-on: ubuntu-24.04
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 30
     permissions:
       contents: write

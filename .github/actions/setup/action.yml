@@ -9,3 +9,8 @@ runs:
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    # The image's Python is too old, and those of actions/setup-python need the runner's glibc.
+    - run: |
+        micromamba create --quiet --yes --prefix /opt/python --channel conda-forge "python=$(cat .python-version)" pip
+        echo /opt/python/bin >> "$GITHUB_PATH"
+      shell: bash
