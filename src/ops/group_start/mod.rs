@@ -15,12 +15,12 @@ use futures::future::{join_all, select};
 use super::offsets;
 use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
-use crate::broker::groups::start::{is_kept_over, new_start, Moment, RequestedStart, StartPolicy, Wish, LOOK_BACK_MS};
+use crate::broker::groups::start::{LOOK_BACK_MS, Moment, RequestedStart, StartPolicy, Wish, is_kept_over, new_start};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::lite::LiteGroup;
-use crate::broker::offsets::{is_accounted, First, Reader, Visit};
+use crate::broker::offsets::{First, Reader, Visit, is_accounted};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{Canary, ConnectionId};
+use crate::env::{Canary, ConnectionId, Retry};
 use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::body::{ConsumerData, HeartbeatData, MessageModel};
 use crate::proto::message::{names, system};
@@ -203,11 +203,22 @@ impl Starts<'_> {
     }
 
     /// Waits briefly for the save of a new start. After a power cut, only that start shows that the group may hold
-    /// reused offsets. A failed or stalled save must not keep the group from reading.
+    /// reused offsets, so a failed save is repeated at once. A disk that stays full or stalled must not keep the group
+    /// from reading.
     async fn wait_saved(self, effects: Vec<Effect>) {
-        if !effects.is_empty() {
-            select(pin!(self.tables.apply(effects)), self.node.env.clock.sleep(SAVE_LIMIT)).await;
+        if effects.is_empty() {
+            return;
         }
+        let clock = &self.node.env.clock;
+        let save = async {
+            let mut saved = self.tables.apply(effects).await;
+            let mut retry = Retry::every(clock, Duration::from_millis(50)).at_most(5);
+            while saved.is_err() && !retry.is_over() {
+                retry.pause().await;
+                saved = self.tables.apply(vec![Effect::PersistGroups]).await;
+            }
+        };
+        select(pin!(save), clock.sleep(SAVE_LIMIT)).await;
     }
 
     /// Records that a group broadcasts in a topic. A member's pulls before its first heartbeat may have begun it as a
