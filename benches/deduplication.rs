@@ -3,12 +3,12 @@
 use std::hint::black_box;
 use std::time::Duration;
 
-use criterion::{criterion_group, criterion_main, Criterion, Throughput};
-use metaq::env::real::env;
+use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use metaq::env::Millis;
-use metaq::proto::message::{encode_record, NewRecord};
+use metaq::env::real::env;
+use metaq::proto::message::{NewRecord, encode_record};
 use metaq::store::{
-    open, AppendBatch, Deduplication, FlushMode, LogWriter, Progress, StoreOptions, TagsCode, UniqueSend,
+    AppendBatch, Deduplication, FlushMode, LogWriter, Progress, StoreOptions, TagsCode, UniqueSend, open,
 };
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

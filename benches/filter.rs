@@ -2,13 +2,13 @@
 
 use std::hint::black_box;
 
-use criterion::{criterion_group, criterion_main, Criterion};
+use criterion::{Criterion, criterion_group, criterion_main};
 use metaq::broker::modules::Modules;
 use metaq::broker::pull::Chosen;
 use metaq::env::Millis;
 use metaq::proto::filter::{ExpressionType, Filter, Sql};
 use metaq::proto::message::hash::tags_code;
-use metaq::proto::message::{encode_record, NewRecord};
+use metaq::proto::message::{NewRecord, encode_record};
 use metaq::store::MessageFilter;
 
 /// As a Java client and a broker leave them, with four of the application's own.

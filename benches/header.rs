@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 use std::hint::black_box;
 
-use criterion::{criterion_group, criterion_main, Criterion};
+use criterion::{Criterion, criterion_group, criterion_main};
 use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendResponse};
-use metaq::proto::remoting::{frame, Head, RawFrame, ResponseFrame, Serialization};
+use metaq::proto::remoting::{Head, RawFrame, ResponseFrame, Serialization, frame};
 
 /// Frames of real clients, with a name for the results.
 const SENDS: [(&str, &str); 4] = [

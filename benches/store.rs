@@ -8,11 +8,11 @@ use std::time::Duration;
 use criterion::{Criterion, Throughput};
 use metaq::env::real::env;
 use metaq::env::{Clock, Millis, OpenMode};
-use metaq::proto::message::{encode_record, NewRecord};
 use metaq::proto::QueueOffset;
+use metaq::proto::message::{NewRecord, encode_record};
 use metaq::store::{
-    open, AppendBatch, EntryForFilter, FlushMode, LogWriter, Opened, Progress, ReadLimits, Store, StoreOptions,
-    TagsCode,
+    AppendBatch, EntryForFilter, FlushMode, LogWriter, Opened, Progress, ReadLimits, Store, StoreOptions, TagsCode,
+    open,
 };
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

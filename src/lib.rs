@@ -85,9 +85,6 @@ mod sync;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
 pub use admin::simulated;
-#[cfg(feature = "sim")]
-#[doc(hidden)]
-pub use server::restore::{Backups, FoundBackup};
 pub use server::Embedded;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
@@ -96,8 +93,11 @@ pub use server::HealthProbe;
 pub use server::PopProbe;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
+pub use server::restore::{Backups, FoundBackup};
+#[cfg(feature = "sim")]
+#[doc(hidden)]
 pub use server::{
-    node::{start_nameserver, StoresOpening},
+    node::{StoresOpening, start_nameserver},
     recovery::{FoundStore, Recovery},
     standby::{SettingsOf, Standby, StandbyFailure, StandbySetup},
 };

@@ -2,7 +2,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use metaq::proto::remoting::{fuzzing, Serialization};
+use metaq::proto::remoting::{Serialization, fuzzing};
 
 fuzz_target!(|bytes: &[u8]| {
     fuzzing::header(Serialization::Json, bytes);

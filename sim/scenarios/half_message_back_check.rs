@@ -12,8 +12,8 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::kit::draws::crash;
 use crate::kit::transactions::sellers::Habits;
-use crate::scenarios::transactions::story::{play, Strictness, SELLERS};
 use crate::scenarios::Scenario;
+use crate::scenarios::transactions::story::{SELLERS, Strictness, play};
 use crate::triggers::Moment;
 
 pub const SCENARIO: Scenario = Scenario {

@@ -17,7 +17,8 @@ pub const SCENARIO: Scenario = Scenario {
     story: "a NameServer hears nothing of a living broker, around its expiry time; the route goes on time, comes back and stays",
     draft: |d| {
         d.lan().consumer(GROUP, 0).producers(1..=1, 40..=40, &[8_000]);
-        d.draw("registerNameServerPeriod", &[10_000, 30_000, 60_000]).draw("registerBrokerTimeoutMills", &[24_000, 3_000]);
+        d.draw("registerNameServerPeriod", &[10_000, 30_000, 60_000])
+            .draw("registerBrokerTimeoutMills", &[24_000, 3_000]);
         d.draw_for_nameservers("scanNotActiveBrokerInterval", &[5_000, 1_000]);
         // The heartbeats stop because the link is cut in one or both directions, or because the broker's process is
         // paused.

@@ -5,8 +5,8 @@
 //! they were added.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::{poll_fn, Future};
-use std::pin::{pin, Pin};
+use std::future::{Future, poll_fn};
+use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -91,31 +91,33 @@ impl Agenda {
 /// pending ones, and sets a new one only for an entry that is earlier than all of them.
 fn drive(agenda: Arc<Agenda>) -> impl Future<Output = ()> {
     let mut alarms: BTreeSet<Duration> = BTreeSet::new();
-    poll_fn(move |cx| loop {
-        while let Some(entry) = agenda.pop_due(agenda.now()) {
-            match entry {
-                Entry::Wake(waker) => waker.wake(),
-                Entry::Call(work) => work(),
+    poll_fn(move |cx| {
+        loop {
+            while let Some(entry) = agenda.pop_due(agenda.now()) {
+                match entry {
+                    Entry::Wake(waker) => waker.wake(),
+                    Entry::Call(work) => work(),
+                }
             }
-        }
-        let now = agenda.now();
-        while alarms.first().is_some_and(|alarm| *alarm <= now) {
-            alarms.pop_first();
-        }
-        let mut inner = agenda.inner.lock().expect("agenda");
-        let next = inner.queue.first_key_value().map(|(&(at, _), _)| at);
-        let missing = next.filter(|at| alarms.first().is_none_or(|alarm| at < alarm));
-        alarms.extend(missing);
-        inner.driver = Some(cx.waker().clone());
-        inner.armed = alarms.first().copied();
-        drop(inner);
-        let Some(at) = missing else { return Poll::Pending };
-        let deadline = agenda.time.now_instant() + at.saturating_sub(now);
-        let mut alarm = pin!(agenda.time.sleep_until(deadline));
-        // madsim rounds a new sleep up to a millisecond, but not a sleep that is reset.
-        alarm.as_mut().reset(deadline);
-        if alarm.poll(cx).is_pending() {
-            return Poll::Pending;
+            let now = agenda.now();
+            while alarms.first().is_some_and(|alarm| *alarm <= now) {
+                alarms.pop_first();
+            }
+            let mut inner = agenda.inner.lock().expect("agenda");
+            let next = inner.queue.first_key_value().map(|(&(at, _), _)| at);
+            let missing = next.filter(|at| alarms.first().is_none_or(|alarm| at < alarm));
+            alarms.extend(missing);
+            inner.driver = Some(cx.waker().clone());
+            inner.armed = alarms.first().copied();
+            drop(inner);
+            let Some(at) = missing else { return Poll::Pending };
+            let deadline = agenda.time.now_instant() + at.saturating_sub(now);
+            let mut alarm = pin!(agenda.time.sleep_until(deadline));
+            // madsim rounds a new sleep up to a millisecond, but not a sleep that is reset.
+            alarm.as_mut().reset(deadline);
+            if alarm.poll(cx).is_pending() {
+                return Poll::Pending;
+            }
         }
     })
 }

@@ -11,7 +11,7 @@ use std::sync::Mutex;
 use metaq::env::Canary;
 use serde::Serialize;
 
-use crate::children::{child, in_parallel, ChildRun};
+use crate::children::{ChildRun, child, in_parallel};
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::judge::WHOLE_BATCHES;
 use crate::kit::promises::{RENEWED, UNTOUCHED};
@@ -25,7 +25,7 @@ use crate::scenarios::production::{cuts, replica_groups};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::scenarios::topics::{made_anew, replace};
 use crate::scenarios::{accounting, commands};
-use crate::shrink::{shrink, Effort, Shrunk};
+use crate::shrink::{Effort, Shrunk, shrink};
 use crate::stage::failover::checkers as failover;
 use crate::workload::flow::book::{self as flow, STORED};
 use crate::workload::generated as model;

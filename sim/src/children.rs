@@ -94,10 +94,12 @@ pub fn in_parallel(jobs: usize, count: usize, work: &(dyn Fn(usize) -> bool + Sy
     let next = AtomicUsize::new(0);
     std::thread::scope(|scope| {
         for _ in 0..jobs.clamp(1, count.max(1)) {
-            scope.spawn(|| loop {
-                let index = next.fetch_add(1, Ordering::Relaxed);
-                if index >= count || !work(index) {
-                    return;
+            scope.spawn(|| {
+                loop {
+                    let index = next.fetch_add(1, Ordering::Relaxed);
+                    if index >= count || !work(index) {
+                        return;
+                    }
                 }
             });
         }

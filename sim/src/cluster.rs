@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
@@ -17,14 +17,14 @@ use metaq::config::nameserver::NameServerSettings;
 use metaq::env::{Env, OpenMode};
 use metaq::proto::body::BrokerData;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
 use crate::client::{ClientError, Consumer, Remote, Routes};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
 use crate::inspect::{Masters, Seeker};
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::replicas::quorum::QuorumWatch;
 use crate::trace::What;
 use crate::world::{NodeId, World};

@@ -2,7 +2,7 @@
 //! leave.
 
 use std::cell::Cell;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::path::Path;
 use std::pin::pin;
 use std::task::Poll;
@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use metaq::proto::PhysicalOffset;
 use metaq::store::config_file::ConfigFile;
-use metaq::store::{open, Opened};
+use metaq::store::{Opened, open};
 
 use crate::disk::{Choose, Odometer};
 use crate::payload::properties_of;
-use crate::scenarios::store::store_crash::{read_one, TOPIC};
-use crate::small_store::{append, by_key, maintain, options, KEY};
+use crate::scenarios::store::store_crash::{TOPIC, read_one};
+use crate::small_store::{KEY, append, by_key, maintain, options};
 use crate::testing::simulate;
 use crate::world::{NodeId, World};
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use crate::children::{child, in_parallel, ChildRun};
+use crate::children::{ChildRun, child, in_parallel};
 
 /// The settings of a determinism audit, which executes each run twice and compares the results.
 pub struct Audit {

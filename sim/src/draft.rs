@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use metaq::config::broker::FlushDiskType;
 
-use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
+use crate::faults::{Draw, Fault, Harm, WireFault, kind, kinds};
 use crate::interruptions::Interruptions;
 use crate::net::Quality;
 use crate::plan::{Client, Expect, Layout, Plan, Send, SendMode, Timed};

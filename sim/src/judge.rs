@@ -6,13 +6,12 @@ use std::time::Duration;
 use metaq::env::Canary;
 
 use crate::checkers::{
-    acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, handed_back_again, messages_intact,
+    Violation, acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, handed_back_again, messages_intact,
     nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, timed_kept, timed_on_time,
-    Violation,
 };
 use crate::exemptions::{Losses, MovedClocks};
 use crate::history::{Event, Message, Timed};
-use crate::inspect::{at_risk, without_lost, Records};
+use crate::inspect::{Records, at_risk, without_lost};
 use crate::plan::{Expect, Plan, SendMode};
 use crate::random::Stream;
 use crate::trace::What;

@@ -1,10 +1,10 @@
 //! Tests alternating large and small writes. The store fills the commit log's pages with zeros ahead of its writes, in
 //! chunks whose size depends on the size of those writes. The scenarios' logs are too short to cover this.
 
-use metaq::store::{open, FlushMode, Opened, StoreOptions};
+use metaq::store::{FlushMode, Opened, StoreOptions, open};
 
 use crate::scenarios::store::store_crash::read_one;
-use crate::small_store::{self, append, KEY};
+use crate::small_store::{self, KEY, append};
 use crate::testing::simulate;
 
 fn options() -> StoreOptions {

@@ -19,14 +19,14 @@ use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{bail, Context};
+use anyhow::{Context, bail};
 use auditing::Audit;
 use clap::{Parser, Subcommand};
 use metaq::env::Canary;
 use selecting::Select;
 use sim::canaries;
 use sim::plan::Plan;
-use sim::report::{failure, Report};
+use sim::report::{Report, failure};
 use sim::runner::{self, Outcome, Watch};
 use sim::scenarios::{self, Scenario};
 use sim::shrink::Effort;

@@ -23,7 +23,7 @@ use serde_json::Value;
 pub use self::script::Script;
 pub(crate) use self::script::{Phase, Step};
 pub use self::work::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
-use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
+use crate::faults::{Fault, Harm, ProcessFault, Roster, role};
 use crate::interruptions::Interruptions;
 use crate::security::Security;
 use crate::settings::usual_settings;

@@ -4,14 +4,20 @@
 use std::sync::Mutex;
 
 use metaq::env::Rng;
-use rand::{RngCore, SeedableRng};
-use rand_chacha::ChaCha8Rng;
+use rand::rngs::ChaCha8Rng;
+use rand::{Rng as _, SeedableRng};
 
 use crate::trace::Fnv;
 
 /// One stream of random numbers.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Stream(ChaCha8Rng);
+
+impl Clone for Stream {
+    fn clone(&self) -> Stream {
+        Stream(ChaCha8Rng::deserialize_state(&self.0.serialize_state()))
+    }
+}
 
 impl Stream {
     /// Creates the stream that `seed` and `purpose` determine.

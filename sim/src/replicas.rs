@@ -7,17 +7,17 @@ use std::future::poll_fn;
 use std::path::Path;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, HaRuntimeInfo};
-use metaq::proto::ha::switch::{self, SlaveHandshake};
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{request, Command};
 use metaq::proto::PhysicalOffset;
+use metaq::proto::body::{HaRuntimeInfo, from_slice};
+use metaq::proto::ha::switch::{self, SlaveHandshake};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, request};
 use metaq::store::parked;
 
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{Cluster, Slave};
-use crate::commit_log::{files_on, Segments};
+use crate::commit_log::{Segments, files_on};
 use crate::history::Message;
 use crate::inspect::same_log;
 use crate::payload::message_of;

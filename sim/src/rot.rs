@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::message::record::{BodyCrc, Parsed, MAGIC_AT, TOTAL_SIZE_AT};
+use metaq::proto::message::record::{BodyCrc, MAGIC_AT, Parsed, TOTAL_SIZE_AT};
 use metaq::proto::message::{parse, seal};
 
 use crate::disk::disk_of;

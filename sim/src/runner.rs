@@ -5,26 +5,26 @@
 
 use std::fmt;
 use std::io::Write as _;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use madsim::runtime::Runtime;
 use madsim::time::TimeHandle;
 
 use crate::checkers::Violation;
-use crate::files::{cpu_ms, Stopwatch};
+use crate::files::{Stopwatch, cpu_ms};
 use crate::inspect::last_look;
 use crate::plan::Plan;
 use crate::reach::reach;
 use crate::scenarios::Scenario;
 use crate::trace::tap::{self, Observed};
 use crate::trace::{Recording, What};
-use crate::transcript::{replay_watched, Filter};
-use crate::world::{current_machine, NodeId, Options, Verdict, World};
+use crate::transcript::{Filter, replay_watched};
+use crate::world::{NodeId, Options, Verdict, World, current_machine};
 
 /// A run that takes longer in simulated time has failed.
 const TIME_LIMIT: Duration = Duration::from_secs(3_600);

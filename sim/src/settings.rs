@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 
-use crate::plan::{Plan, Work, BUCKET_HOURS};
+use crate::plan::{BUCKET_HOURS, Plan, Work};
 use crate::random::Stream;
 
 /// The settings that every plan picks at random, each with its possible values. A broker must work with any

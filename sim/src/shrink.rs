@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 
-use crate::children::{child_of_plan, in_parallel, ChildRun};
+use crate::children::{ChildRun, child_of_plan, in_parallel};
 use crate::net::Quality;
 use crate::plan::{Client, Plan};
 use crate::security::Security;

@@ -1,8 +1,8 @@
 //! Test helpers for a store with tiny files and one queue, in which each message's number equals its queue offset.
 
 use metaq::env::{Env, Millis};
-use metaq::proto::message::encode::{encode_record, NewRecord};
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::encode::{NewRecord, encode_record};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::store::index::KeyQuery;
 use metaq::store::{AppendBatch, AppendResult, LogWriter, Progress, Store, StoreError, StoreOptions};
 

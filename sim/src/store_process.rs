@@ -9,14 +9,14 @@ use futures::future::{BoxFuture, FutureExt};
 use futures::stream::{FuturesUnordered, StreamExt};
 use metaq::config::broker::{BrokerConfig, FlushDiskType};
 use metaq::env::{Canary, Env};
-use metaq::proto::message::encode::{encode_record, NewRecord};
-use metaq::store::{open, AppendBatch, FlushMode, JobDone, LogWriter, Progress, StoreOptions, Stored, SyncDone};
+use metaq::proto::message::encode::{NewRecord, encode_record};
+use metaq::store::{AppendBatch, FlushMode, JobDone, LogWriter, Progress, StoreOptions, Stored, SyncDone, open};
 
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Queue};
 use crate::payload::{body_of, properties_of};
 use crate::plan::Send;
-use crate::scenarios::store::store_crash::{read_one, GROUP, QUEUES, TOPIC};
+use crate::scenarios::store::store_crash::{GROUP, QUEUES, TOPIC, read_one};
 use crate::trace::What;
 use crate::world::{NodeId, World};
 

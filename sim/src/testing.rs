@@ -1,6 +1,6 @@
 //! Worlds and streams for unit tests.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::io;
 
 use metaq::env::Stream;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::faults::{role, Fault};
+use crate::faults::{Fault, role};
 use crate::trace::{Noted, What};
 use crate::world::{NodeId, World};
 

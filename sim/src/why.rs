@@ -10,7 +10,7 @@ use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::runner::Outcome;
 use crate::trace::Noted;
-use crate::transcript::{strikes, Line, Strike};
+use crate::transcript::{Line, Strike, strikes};
 use crate::triggers::{self, Trigger};
 
 /// A fault's time in the plan and in the trace differ by less than this.

@@ -17,14 +17,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Mutex;
 
-use anyhow::{ensure, Context};
+use anyhow::{Context, ensure};
 use libtest_mimic::{Arguments, Failed, Trial};
 use metaq::env::Canary;
-use sim::children::{child, child_of_plan, ChildRun};
+use sim::children::{ChildRun, child, child_of_plan};
 use sim::files;
 use sim::report::failure;
-use sim::scenarios::{self, Scenario, SUBJECTS};
-use sim::selection::{List, Reach, Tier, SEEDS_FOR_A_MARK};
+use sim::scenarios::{self, SUBJECTS, Scenario};
+use sim::selection::{List, Reach, SEEDS_FOR_A_MARK, Tier};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: usize = 40;

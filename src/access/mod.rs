@@ -13,14 +13,14 @@ mod usage;
 mod users;
 
 pub(crate) use plain::PlainAcl;
-pub(crate) use policy::{Entry, Policy, PolicyType, Resource, ENTRIES_MAX};
+pub(crate) use policy::{ENTRIES_MAX, Entry, Policy, PolicyType, Resource};
 pub(crate) use rights::{Actions, Kind, Need, Right};
-pub(crate) use rules::{Caller, Denied, Mode, Rules, Withheld, SMALL_BODY_BYTES};
+pub(crate) use rules::{Caller, Denied, Mode, Rules, SMALL_BODY_BYTES, Withheld};
 pub(crate) use source::Source;
 pub(crate) use usage::{Meter, Presence, Usage};
 #[cfg(feature = "operations")]
 pub(crate) use users::USERS_MAX;
-pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
+pub(crate) use users::{ChangeError, TABLE_BYTES_MAX, Table, User, subject_user};
 
 /// Truncates a name from a peer to 300 characters and escapes it, for use in an error or the log.
 pub(crate) fn shown(name: &str) -> String {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::{shown, Actions, Entry, Kind, Policy, PolicyType, Resource, Table, User};
+use super::{Actions, Entry, Kind, Policy, PolicyType, Resource, Table, User, shown};
 use crate::config::yaml::{self, YamlError};
 use crate::proto::addresses::Addresses;
 use crate::proto::message::{names, system};

@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-use super::{shown, Actions, Kind, Right};
+use super::{Actions, Kind, Right, shown};
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::{EntryInfo, PolicyInfo};
 use crate::proto::message::names;
@@ -89,7 +89,7 @@ impl FromStr for Resource {
             "topic" => Kind::Topic,
             "group" => Kind::Group,
             "namespace" => {
-                return wrong("a namespace is a prefix of names, so use Topic:NAMESPACE%* and Group:NAMESPACE%*")
+                return wrong("a namespace is a prefix of names, so use Topic:NAMESPACE%* and Group:NAMESPACE%*");
             }
             _ => return wrong("use Topic:NAME, Group:NAME, Cluster:NAME or `*`; a name may end in `*`"),
         };

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 
 use super::{Actions, Kind, Need};
 use crate::proto::body::acks::BatchAckBody;
@@ -12,19 +12,20 @@ use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::lite::LiteSubscriptionBody;
 use crate::proto::body::misses::EndMisses;
 use crate::proto::body::{
-    from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody, QueryAssignmentRequestBody,
+    CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody, QueryAssignmentRequestBody,
     SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList, TopicList,
+    from_slice,
 };
 use crate::proto::marks::{Edit, MissedChange, Row};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{ids, names, properties, system};
 use crate::proto::remoting::{
-    own_request::*, request::*, requests as header, response, ExtFields, FieldError, Head, Response,
+    ExtFields, FieldError, Head, Response, own_request::*, request::*, requests as header, response,
 };
 
 /// The conditions of one request, all of which must hold. If there are none, a broker serves any authenticated user,
 /// and a NameServer serves any client.
-pub(crate) type Needs<'a> = SmallVec<[Need<'a>; 2]>;
+pub(crate) type Needs<'a> = SmallVec<Need<'a>, 2>;
 
 /// A field of CHECK_ACCESS, set when no master could check the request. A broker then checks it even if it has not yet
 /// heard from its replica group.
@@ -70,12 +71,12 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
     let delete = Actions::DELETE;
     let read = subscribe | Actions::GET;
     let write = Actions::CREATE | update;
-    let one = |need| smallvec![need];
+    let one = |need| Needs::from([need]);
     // Decodes a header, and requires `$actions` on the topic or group that each `$field` names.
     macro_rules! named {
         ($header:ident: $($kind:ident($field:ident, $actions:expr)),+) => {{
             let header = header::$header::decode(ext)?;
-            smallvec![$(Need::$kind(header.$field, $actions)),+]
+            Needs::from([$(Need::$kind(header.$field, $actions)),+])
         }};
     }
     Ok(match code {
@@ -91,7 +92,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         // Consumers.
         PULL_MESSAGE | LITE_PULL_MESSAGE => match header::PullHeader::decode(ext)? {
             pull if pull.consumer_group == system::TOOLS_GROUP => one(Need::topic(pull.topic, subscribe)),
-            pull => smallvec![Need::topic(pull.topic, subscribe), Need::group(pull.consumer_group, subscribe)],
+            pull => Needs::from([Need::topic(pull.topic, subscribe), Need::group(pull.consumer_group, subscribe)]),
         },
         HEART_BEAT => heartbeat(from_slice(body)?),
         // This request affects only the caller's own connection.
@@ -103,7 +104,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         GET_CONSUMER_LIST_BY_GROUP => named!(GetConsumerListByGroup: group(consumer_group, read)),
         QUERY_ASSIGNMENT => {
             let QueryAssignmentRequestBody { consumer_group, topic, .. } = from_slice(body)?;
-            smallvec![Need::topic(topic, subscribe), Need::group(consumer_group, subscribe)]
+            Needs::from([Need::topic(topic, subscribe), Need::group(consumer_group, subscribe)])
         }
         LOCK_BATCH_MQ | UNLOCK_BATCH_MQ => {
             let LockBatchRequestBody { consumer_group, mq_set, .. } = from_slice(body)?;
@@ -112,7 +113,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         }
         CONSUMER_SEND_MSG_BACK => {
             let header::ConsumerSendMsgBack { group, offset, .. } = header::ConsumerSendMsgBack::decode(ext)?;
-            smallvec![Need::group(group, subscribe), Need::Message { offset, actions: subscribe }]
+            Needs::from([Need::group(group, subscribe), Need::Message { offset, actions: subscribe }])
         }
         POP_MESSAGE => named!(PopMessage: topic(topic, subscribe), group(consumer_group, subscribe)),
         POP_LITE_MESSAGE => named!(PopLiteMessage: topic(topic, subscribe), group(consumer_group, subscribe)),
@@ -125,10 +126,10 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         }
         ACK_MESSAGE | CHANGE_MESSAGE_INVISIBLETIME => {
             let header::AckMessage { consumer_group: group, topic, .. } = header::AckMessage::decode(ext)?;
-            smallvec![
+            Needs::from([
                 Need::topic(Origin::consumed(&group, &topic).to_owned(), subscribe),
-                Need::group(group, subscribe)
-            ]
+                Need::group(group, subscribe),
+            ])
         }
         BATCH_ACK_MESSAGE => {
             let acks = from_slice::<BatchAckBody>(body)?.acks.into_iter();
@@ -142,7 +143,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             query if query.consumer_group == system::TOOLS_GROUP && names::is_dlq_topic(&query.topic) => {
                 one(Need::topic(query.topic, Actions::WATCH))
             }
-            query => smallvec![Need::topic(query.topic, read), Need::group(query.consumer_group, read)],
+            query => Needs::from([Need::topic(query.topic, read), Need::group(query.consumer_group, read)]),
         },
         UPDATE_CONSUMER_OFFSET => {
             named!(UpdateConsumerOffset: topic(topic, subscribe | update), group(consumer_group, subscribe | update))
@@ -199,11 +200,11 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
             let actions = if header.readable.is_some() { update } else { read };
-            smallvec![Need::group(header.group, actions), Need::topic(header.topic, read | actions)]
+            Needs::from([Need::group(header.group, actions), Need::topic(header.topic, read | actions)])
         }
         SET_MESSAGE_REQUEST_MODE => {
             let SetMessageRequestModeRequestBody { consumer_group, topic, .. } = from_slice(body)?;
-            smallvec![Need::group(consumer_group, update), Need::topic(topic, read | update)]
+            Needs::from([Need::group(consumer_group, update), Need::topic(topic, read | update)])
         }
         INVOKE_BROKER_TO_RESET_OFFSET => named!(ResetOffset: group(group, update), topic(topic, read | update)),
         END_MISSES => {
@@ -216,11 +217,11 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         SKIP_MESSAGE => {
             let header::SkipMessage { group, topic, .. } = header::SkipMessage::decode(ext)?;
             let topic = Need::topic(Origin::consumed(&group, &topic).to_owned(), subscribe);
-            smallvec![Need::group(group, subscribe | update), topic]
+            Needs::from([Need::group(group, subscribe | update), topic])
         }
         CLONE_GROUP_OFFSET => {
             let header::CloneGroupOffset { dest_group, src_group, topic, .. } = header::CloneGroupOffset::decode(ext)?;
-            let groups = smallvec![Need::group(dest_group, update), Need::group(src_group, read)];
+            let groups = Needs::from([Need::group(dest_group, update), Need::group(src_group, read)]);
             with_topics(groups, topic.as_deref(), read | update)
         }
         CONSUME_MESSAGE_DIRECTLY => {
@@ -436,7 +437,7 @@ pub(crate) fn changes_users(code: i32) -> bool {
 /// The needs of a send: `Pub` on its topic, and on each topic in a property `TIMER_DEL_UNIQKEY=topic+key`. With that
 /// property, a timed message can recall a message of any topic.
 fn send(header: header::SendHeader<'_>) -> Needs<'_> {
-    let mut needs: Needs = smallvec![Need::topic(header.topic, Actions::PUB)];
+    let mut needs = Needs::from([Need::topic(header.topic, Actions::PUB)]);
     if header.properties.may_contain(properties::TIMER_DEL_UNIQKEY) {
         let text = header.properties.str();
         let recalled = properties::iterate(&text).filter(|(property, _)| *property == properties::TIMER_DEL_UNIQKEY);
@@ -458,7 +459,7 @@ fn missed_change<'a>(change: MissedChange) -> Needs<'a> {
     };
     // Never return an empty list: a NameServer also calls this without the body, and would then serve any client.
     if change.edits.is_empty() {
-        smallvec![Need::cluster(Actions::UPDATE)]
+        Needs::from([Need::cluster(Actions::UPDATE)])
     } else {
         change.edits.into_iter().map(need).collect()
     }
@@ -487,8 +488,8 @@ fn message<'a>(id: &str, actions: Actions) -> Result<Need<'a>, Unfit> {
 
 #[cfg(test)]
 mod tests {
-    use super::{needs, Actions, Need, Unfit};
-    use crate::proto::remoting::{own_request, request, Command, ExtFields};
+    use super::{Actions, Need, Unfit, needs};
+    use crate::proto::remoting::{Command, ExtFields, own_request, request};
 
     #[test]
     fn every_request_code_has_a_row() {

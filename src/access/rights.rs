@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::BitOr;
 
 use super::shown;
-use crate::proto::message::{names, parse, properties, system, BodyCrc, Parsed};
+use crate::proto::message::{BodyCrc, Parsed, names, parse, properties, system};
 
 /// A set of RocketMQ's actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -186,7 +186,7 @@ impl<'a> Need<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{encode_record, NewRecord};
+    use crate::proto::message::{NewRecord, encode_record};
 
     const RECORDS: &[u8] = include_bytes!("../../tests/vectors/store/captured/records.bin");
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock};
 
-use super::{shown, Kind, Need, Right, Source, Table, User};
-use crate::config::security::{request_codes, AccessConfig};
+use super::{Kind, Need, Right, Source, Table, User, shown};
+use crate::config::security::{AccessConfig, request_codes};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::UserLimits;
-use crate::proto::remoting::{response, Reason, Response};
+use crate::proto::remoting::{Reason, Response, response};
 
 /// The largest request body that is decoded even for a user without any right.
 pub(crate) const SMALL_BODY_BYTES: usize = 64 << 10;

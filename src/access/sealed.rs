@@ -1,7 +1,7 @@
 //! Encrypts the user table for copying it to another broker. The table holds secrets and the connection may lack TLS.
 //! The key is derived from the inner credentials, which the cluster's servers share.
 
-use ring::aead::{Aad, LessSafeKey, Nonce, UnboundKey, CHACHA20_POLY1305, NONCE_LEN};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 
 use crate::env::Secret;

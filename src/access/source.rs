@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::requests::Unfit;
 use crate::env::Credentials;
-use crate::proto::remoting::on_behalf::{is_vouched, CALLER_ADDRESS};
 use crate::proto::remoting::Head;
+use crate::proto::remoting::on_behalf::{CALLER_ADDRESS, is_vouched};
 
 /// The client addresses that a request's rights are checked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl Source {
 mod tests {
     use super::*;
     use crate::env::OnBehalf;
-    use crate::proto::remoting::{frame, Command, Serialization};
+    use crate::proto::remoting::{Command, Serialization, frame};
 
     #[test]
     fn a_voucher_holds_for_one_cluster_address_user_and_code() {

@@ -116,7 +116,7 @@ impl Meter {
         let cost = (bytes as u128 * 1_000_000_000 / rate.max(1) as u128) as u64;
         let wait = |paid_at| Duration::from_nanos(paid_at).saturating_sub(now + BURST);
         let pay = |paid_at: u64| (wait(paid_at) <= wait_max).then(|| paid_at.max(now.as_nanos() as u64) + cost);
-        let wait = self.paid_at.fetch_update(Relaxed, Relaxed, pay).ok().map(wait);
+        let wait = self.paid_at.try_update(Relaxed, Relaxed, pay).ok().map(wait);
         crate::sometimes!(wait.is_none(), "a send was refused at its user's rate");
         match wait {
             Some(wait) => self.waited_us.fetch_add(wait.as_micros() as u64, Relaxed),

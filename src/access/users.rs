@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{shown, Entry, Policy, PolicyType};
+use super::{Entry, Policy, PolicyType, shown};
 use crate::env::{Credentials, Secret};
 use crate::proto::addresses::Addresses;
 use crate::proto::body::access::{AclInfo, PolicyInfo, UserInfo, UserLimits};
-use crate::proto::remoting::{response, Reason, Response};
+use crate::proto::remoting::{Reason, Response, response};
 
 /// The largest encoded user table. It must reach a slave in one frame.
 pub(crate) const TABLE_BYTES_MAX: usize = 8 << 20;
@@ -192,11 +192,7 @@ impl Table {
         let is_repeat = (by_super || !known.is_super)
             && (&known.secret, known.is_super, known.enabled) == (&user.secret, user.is_super, user.enabled)
             && (user.limits.is_empty() || user.limits == known.limits);
-        if is_repeat {
-            Ok(())
-        } else {
-            Err(ChangeError::Exists(user.name))
-        }
+        if is_repeat { Ok(()) } else { Err(ChangeError::Exists(user.name)) }
     }
 
     /// Updates the fields that are set in `info`. A new secret replaces all earlier ones at once.

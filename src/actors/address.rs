@@ -8,7 +8,7 @@ use ractor::{Actor, ActorCell, ActorRef, Message};
 use tokio::sync::oneshot;
 
 use crate::broker::BrokerError;
-use crate::env::{spawn_actor, StartError};
+use crate::env::{StartError, spawn_actor};
 
 /// The error of a request to an actor that is not running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

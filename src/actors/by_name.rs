@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::controller::address_in_cluster;
-use crate::env::{name_and_port, spawn, Canary, Env};
-use crate::net::{serve_dialed, ConnectionHandle, Service};
+use crate::env::{Canary, Env, name_and_port, spawn};
+use crate::net::{ConnectionHandle, Service, serve_dialed};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 

@@ -3,8 +3,8 @@
 //! It handles its messages in the blocking pool. The log writer signals new records. Without sends, the actor wakes
 //! only for the retention pass, every 10 s by default.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -14,7 +14,7 @@ use super::address::{Address, Stopping};
 use super::ha::HaState;
 use super::log_writer::DispatchSignal;
 use crate::actors::offloaded::Offloaded;
-use crate::env::{spawn_actor, Env};
+use crate::env::{Env, spawn_actor};
 use crate::proto::PhysicalOffset;
 use crate::store::retention::{DiskGuard, RetentionPolicy};
 use crate::store::{Dispatched, Dispatcher, Store, Trouble};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::env::{offload, BoxFuture, Disk};
+use crate::env::{BoxFuture, Disk, offload};
 
 const IS_BACK: &str = "an actor ends if its work is dropped or panics";
 

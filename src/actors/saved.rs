@@ -13,9 +13,9 @@ pub(crate) use self::journal::Journaled;
 use crate::actors::offloaded::Offloaded;
 use crate::env::{Disk, Env, MANY_ROWS};
 use crate::proto::body::config_files::ConfigFile as Content;
+use crate::store::Trouble;
 use crate::store::config_file::{ConfigFile, ConfigSaveError, Loaded};
 use crate::store::config_journal::ContentId;
-use crate::store::Trouble;
 
 /// The size limit of a config file. 50,000 topics take 15 MB.
 const LEN_MAX: u64 = 256 << 20;

@@ -23,9 +23,5 @@ pub fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
 
 /// The address by which a process on this machine reaches a listener.
 pub fn reachable(address: SocketAddr) -> SocketAddr {
-    if address.ip().is_unspecified() {
-        SocketAddr::from(([127, 0, 0, 1], address.port()))
-    } else {
-        address
-    }
+    if address.ip().is_unspecified() { SocketAddr::from(([127, 0, 0, 1], address.port())) } else { address }
 }

@@ -5,12 +5,12 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::each_broker::only_master;
 use super::failure::{is_transient, story};
 use super::persist::FAILING_LIMIT;
-use super::{note, Cluster, Failure};
+use super::{Cluster, Failure, note};
 use crate::client::Error;
 use crate::env::Retry;
 use crate::proto::body::BrokerData;

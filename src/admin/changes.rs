@@ -9,9 +9,9 @@ use clap::Args;
 
 use super::record::Pairs;
 use super::text::When;
-use super::{record, Cluster};
+use super::{Cluster, record};
 use crate::env::Millis;
-use crate::proto::body::changes::{ChangeQuery, RecordedChange, Values, GROUP, OFFSETS, SETTINGS, TOPIC, USER};
+use crate::proto::body::changes::{ChangeQuery, GROUP, OFFSETS, RecordedChange, SETTINGS, TOPIC, USER, Values};
 
 /// The most changed fields that a row shows.
 const SHOWN_MAX: usize = 4;
@@ -141,11 +141,7 @@ fn fields_as_recorded(RecordedChange { kind, old, new, .. }: &RecordedChange) ->
     let prefix = if kind == OFFSETS { "queue " } else { "" };
     let one = |key: &&String| {
         let [old, new] = [old, new].map(|values| values.get(*key).map_or("none", String::as_str));
-        if *key == "secret" {
-            "a new secret".to_owned()
-        } else {
-            format!("{prefix}{key}: {old} -> {new}")
-        }
+        if *key == "secret" { "a new secret".to_owned() } else { format!("{prefix}{key}: {old} -> {new}") }
     };
     keys.iter().map(one).collect()
 }

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{pending, select, Either, LocalBoxFuture};
+use futures::future::{Either, LocalBoxFuture, pending, select};
 
-use super::text::{option, with_flags, words, When};
 use super::Failure;
+use super::text::{When, option, with_flags, words};
 use crate::client::{Admin, Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::keys::nearest;
 use crate::env::{Env, Millis, Retry};

@@ -6,7 +6,7 @@ use std::future::Future;
 use anyhow::{Context, Result};
 use futures::future::{join, join_all, try_join_all};
 
-use super::{note, Cluster};
+use super::{Cluster, note};
 use crate::client::Error;
 use crate::proto::body::BrokerData;
 

@@ -10,16 +10,16 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 
 use super::at_master::ELECTION_LIMIT;
 use super::failure::{is_transient, story};
 use super::moving::named;
-use super::{note, Cluster, Failure};
+use super::{Cluster, Failure, note};
 use crate::client::{Error, KnownGroups};
 use crate::env::Retry;
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, KeptFields, MissedChange, Row, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX};
+use crate::proto::marks::{Edit, KeptFields, MissedChange, PENDING_CHANGES_MAX, Row, SHARED_PENDING_CHANGES_MAX};
 use crate::proto::roster::Listed;
 
 /// How long to wait for a running replica group to catch up, or for the controllers' leader to respond.
@@ -221,7 +221,7 @@ impl Cluster {
         match first_error {
             Some(error) if missed.holders.is_empty() => return Err(error),
             None if missed.holders.is_empty() && !missed.lacking.is_empty() => {
-                return Err(self.nobody_to_change(&known).await)
+                return Err(self.nobody_to_change(&known).await);
             }
             _ if !missed.lacking.is_empty() => afterwards.defer_change(known, missed.clone()).await?,
             _ => {}

@@ -4,7 +4,7 @@ use std::io;
 
 use crate::client::Error;
 use crate::proto::error_texts::ConnectionFailure;
-use crate::proto::remoting::{response, Reason};
+use crate::proto::remoting::{Reason, response};
 use crate::store::OpenError;
 
 /// The class of an error. It determines a command's exit code and an HTTP response's status.

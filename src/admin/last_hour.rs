@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 
-use super::{record, Cluster};
+use super::{Cluster, record};
 use crate::env::Millis;
-use crate::proto::body::reports::{MinuteSample, MINUTE_MS};
+use crate::proto::body::reports::{MINUTE_MS, MinuteSample};
 
 #[derive(Debug, Args)]
 pub struct LastHourArgs {

@@ -36,7 +36,7 @@ mod unfinished;
 pub mod usage;
 pub mod users;
 
-pub(crate) use self::cluster::{note, Cluster};
+pub(crate) use self::cluster::{Cluster, note};
 pub use self::every_group::Needs;
 pub use self::failure::Failure;
 pub use self::plan::{Partial, Plan};

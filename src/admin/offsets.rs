@@ -4,9 +4,9 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::messages::place::Place;
-use crate::admin::messages::range::{ends, Range};
+use crate::admin::messages::range::{Range, ends};
 use crate::admin::text::When;
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::proto::remoting::requests::QueryConsumeQueue;
 
 #[derive(Debug, Args)]
@@ -59,10 +59,10 @@ pub async fn entries(cluster: Cluster, args: EntriesArgs) -> Result<Vec<QueueEnt
         consumer_group: args.group.as_deref().map(Into::into),
     };
     let found = cluster.admin.read_with(broker, |address| cluster.admin.queue_entries(address, &query)).await?;
-    if args.group.is_some() {
-        if let Some(filter) = &found.filter_data {
-            cluster.closing_note(format!("note: {filter}"));
-        }
+    if args.group.is_some()
+        && let Some(filter) = &found.filter_data
+    {
+        cluster.closing_note(format!("note: {filter}"));
     }
     let entries = (0..).zip(&found.queue_data).map(|(at, entry)| QueueEntry {
         broker: broker.broker_name.clone(),

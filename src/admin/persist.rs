@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::failure::{self, story, Kind};
-use super::{note, Cluster};
+use super::failure::{self, Kind, story};
+use super::{Cluster, note};
 use crate::env::Retry;
 
 /// How long a failing step is retried. It is longer than an election takes.

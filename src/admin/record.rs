@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
-use schemars::{json_schema, JsonSchema, Schema, SchemaGenerator};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 
 use super::text::Sentence;

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::rc::Rc;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use clap::{Args, Command, FromArgMatches};
 use serde::Serialize;
 use serde_json::Value;
@@ -17,7 +17,7 @@ use super::definition::{self, ApplyArgs};
 use super::failure::{self, Kind};
 use super::messages::{self, read, search};
 use super::users::Secret;
-use super::{dead_letters, groups, moving, offsets, rights, topics, transactions, users, Cluster, Plan};
+use super::{Cluster, Plan, dead_letters, groups, moving, offsets, rights, topics, transactions, users};
 use crate::client::ClientOptions;
 use crate::env::Env;
 

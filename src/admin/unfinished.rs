@@ -4,15 +4,14 @@
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use super::failure::is_transient;
 use super::persist::ask_again;
 use super::text::with_flags;
-use super::{note, Cluster, Failure, Plan};
+use super::{Cluster, Failure, Plan, note};
 
-const MAY_NOT_REMOVE: &str =
-    "an interrupted run has left a note, which only a user with the right Update on the cluster can \
+const MAY_NOT_REMOVE: &str = "an interrupted run has left a note, which only a user with the right Update on the cluster can \
                               remove; `metaq cluster health` shows how";
 
 /// The record that the NameServers store while a command is unfinished.

@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::limits::rate_text;
 use super::text::size;
-use super::{record, Cluster};
+use super::{Cluster, record};
 use crate::maps::CollectMap;
 use crate::proto::body::usage::UserUsage;
 

@@ -13,7 +13,7 @@ use clap::Args;
 use self::change::change;
 use crate::admin::limits::{self, LimitArgs};
 use crate::admin::text::words;
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note, record};
 use crate::env::Disk;
 use crate::proto::body::access::UserInfo;
 use crate::proto::remoting::{own_request, request};

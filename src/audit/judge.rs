@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::checkers::{
-    acknowledged_kept, all_delivered, delayed_on_time, follow, handed_back_again, messages_intact, nothing_read_early,
-    nothing_skipped, offsets_committed, offsets_dense, sends_end, stored_in_order, stored_once, Violation,
+    Violation, acknowledged_kept, all_delivered, delayed_on_time, follow, handed_back_again, messages_intact,
+    nothing_read_early, nothing_skipped, offsets_committed, offsets_dense, sends_end, stored_in_order, stored_once,
 };
 use super::history::{Event, Queue, Timed};
-use super::merge::{is_foreign, Merged};
+use super::merge::{Merged, is_foreign};
 use crate::proto::message::names::is_retry_topic;
 
 /// Brokers save committed offsets every 5 s; a busy machine may take a little longer.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::file::{Consumer, Entry, Producer, Recorded};
 use super::history::{Event, Message, Place, Timed};
-use super::mark::{parts, FOREIGN};
+use super::mark::{FOREIGN, parts};
 use crate::maps::CollectMap;
 
 /// A message's number in the merged history is `process * PROCESS_STEP + sequence number`, with processes counted from

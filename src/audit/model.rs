@@ -142,7 +142,7 @@ impl Model {
                     Some(_) if !holds && self.is_member(group, client) => return Answer::Done,
                     // A commit from a non-member is refused, because it may come from a client that has lost the lock.
                     Some(lock) if !self.is_member(group, client) && (!holds || !lock.connected) => {
-                        return Answer::Refused
+                        return Answer::Refused;
                     }
                     _ => {}
                 }

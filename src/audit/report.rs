@@ -16,13 +16,13 @@ pub fn matters(merged: &Merged, violation: &Violation) -> Vec<String> {
     let events: Vec<_> = merged.with_processes().collect();
     let about = |event: &Event| event.message().is_some_and(|message| named.contains(&message));
     let is_cluster_event = |event: &Event| matches!(event, Event::Up(_) | Event::Down(_) | Event::Healed);
-    let message_events: Vec<usize> = (0..events.len()).filter(|at| about(&events[*at].1 .1)).collect();
+    let message_events: Vec<usize> = (0..events.len()).filter(|at| about(&events[*at].1.1)).collect();
     let mut chosen: BTreeSet<usize> = BTreeSet::new();
     chosen.extend(message_events.iter().take(6));
     chosen.extend(message_events.iter().rev().take(3));
     // Add broker starts and stops: first those after the messages' first event, then the latest ones before it.
     let from = message_events.first().copied().unwrap_or(events.len());
-    let cluster_events = (0..events.len()).filter(|at| is_cluster_event(&events[*at].1 .1));
+    let cluster_events = (0..events.len()).filter(|at| is_cluster_event(&events[*at].1.1));
     let (before, after): (Vec<usize>, Vec<usize>) = cluster_events.partition(|at| *at < from);
     for at in after.into_iter().chain(before.into_iter().rev()) {
         if chosen.len() < EVENTS_MAX {

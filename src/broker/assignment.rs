@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::modes::Mode;
 use super::BrokerError;
+use super::modes::Mode;
 use crate::proto::allocation::Strategy;
 use crate::proto::body::{MessageQueue, MessageRequestMode};
 

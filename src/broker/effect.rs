@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::proto::QueueOffset;
 
-use super::transaction::{Decision, TransactionId};
 use super::ConnectionId;
+use super::transaction::{Decision, TransactionId};
 
 /// An action that a state machine needs its caller to perform. Perform effects in order; none returns a result.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,8 +6,8 @@
 use crate::proto::error_texts;
 use crate::proto::filter::FilterError;
 use crate::proto::message::names::NameError;
-use crate::proto::remoting::codes::response as code;
 use crate::proto::remoting::Reason;
+use crate::proto::remoting::codes::response as code;
 
 use super::transaction::Decision;
 
@@ -291,9 +291,7 @@ pub enum BrokerError {
     NoQueue { topic: String, queue_id: i32 },
     #[error("Index {index} of {queue_id}@{topic} is not exist!")]
     NoQueueEntry { topic: String, queue_id: i32, index: i64 },
-    #[error(
-        "message {index} of {queue_id}@{topic} is in the bucket; the consume queue's entries begin at {local_min}"
-    )]
+    #[error("message {index} of {queue_id}@{topic} is in the bucket; the consume queue's entries begin at {local_min}")]
     EntryInBucket { topic: String, queue_id: i32, index: i64, local_min: u64 },
 }
 

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::env::Millis;
-use crate::proto::body::changes::RecordedChange;
 use crate::proto::PhysicalOffset;
+use crate::proto::body::changes::RecordedChange;
 
 pub(crate) const CHANGES_MAX: usize = 10_000;
 const BYTES_MAX: u64 = 4 << 20;

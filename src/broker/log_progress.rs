@@ -4,9 +4,9 @@
 //! promoted, it would skip delayed messages and half messages that are still open in its own log.
 
 use crate::maps::CollectMap;
+use crate::proto::PhysicalOffset;
 use crate::proto::body::{ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper};
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
-use crate::proto::PhysicalOffset;
 
 /// A master's progress in delivering delayed messages and resolving transactions.
 #[derive(Debug, Default)]

@@ -16,8 +16,8 @@
 //! Until `TakeWrites`, sends are refused with a code that makes clients retry. A [`Promotion`] only says which
 //! step is next. `ha::leadership` drives it, and nothing else changes a [`Role`].
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The id of a master within its broker name; slaves have larger ids.
 pub const MASTER_ID: u64 = 0;

@@ -9,13 +9,13 @@ use crate::env::{LogLimit, Millis};
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::record::PROPERTIES_MAX;
-use crate::proto::message::{hash, names, system, DelayLevels, RecordView};
-use crate::proto::remoting::{version, Language};
+use crate::proto::message::{DelayLevels, RecordView, hash, names, system};
+use crate::proto::remoting::{Language, version};
 
+use super::BrokerError;
 use super::groups::GroupView;
 use super::send::{EntryCode, SendRules};
 use super::topics::TopicView;
-use super::BrokerError;
 
 /// The property that says how many properties a retry's or dead letter's copy has lost because they did not fit a
 /// record.
@@ -195,11 +195,7 @@ pub(crate) fn is_retry_topic_of(group: &str, topic: &str) -> bool {
 /// How often the group had failed a message when its record was stored. Any other record's count, such as that of a
 /// dead letter which the group watches, is of another group.
 pub(crate) fn failures_of(group: &str, record: &RecordView<'_>) -> i32 {
-    if is_retry_topic_of(group, &record.topic()) {
-        record.reconsume_times()
-    } else {
-        0
-    }
+    if is_retry_topic_of(group, &record.topic()) { record.reconsume_times() } else { 0 }
 }
 
 /// The copy of a message of the topic `origin` for the group's dead letters.
@@ -269,7 +265,7 @@ mod tests {
     use crate::broker::role::Role;
     use crate::proto::body::{SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig};
     use crate::proto::message::properties::find;
-    use crate::proto::message::{parse, BodyCrc, Parsed};
+    use crate::proto::message::{BodyCrc, Parsed, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../tests/vectors/store/captured/records.bin");
     /// The offsets in `RECORDS` of a plain message, and of one that was sent back once and delivered again.

@@ -17,7 +17,7 @@ use crate::env::Millis;
 use crate::proto::body::accounts::OffsetEntries;
 use crate::proto::body::group_history::{GroupEntry, StartChange};
 use crate::proto::body::{DataVersion, TopicConfig};
-use crate::proto::pages::{json_len, PAGE_BYTES};
+use crate::proto::pages::{PAGE_BYTES, json_len};
 use crate::proto::standby::STANDBY_IDS_FROM;
 
 /// How long a master holds a slave's long poll for table changes, in ms.
@@ -70,11 +70,7 @@ impl TableChangeRequest {
 
     /// The longest time that the master holds this long poll, in ms.
     pub(crate) fn hold_ms(&self) -> u64 {
-        if self.is_of_standby() {
-            STANDBY_HOLD_MS
-        } else {
-            HOLD_MS
-        }
+        if self.is_of_standby() { STANDBY_HOLD_MS } else { HOLD_MS }
     }
 
     /// Whether a master responds now to this long poll, which has waited for `waited_ms`.

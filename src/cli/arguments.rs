@@ -8,13 +8,12 @@ use clap::{Arg, ArgAction, Args, Command, CommandFactory, Error, FromArgMatches}
 use super::support::connect::ClusterArgs;
 use super::support::output::choose_log_format;
 use super::support::show::ListArgs;
-use super::{mqadmin, Cli};
+use super::{Cli, mqadmin};
 
 /// Stands for every command in [`FOREIGN_WORD_HINTS`].
 const ANY: &str = "*";
 
-const NO_PURGE: &str =
-    "a group drops its backlog with `metaq group reset GROUP TOPIC --to end`; to empty the topic for all \
+const NO_PURGE: &str = "a group drops its backlog with `metaq group reset GROUP TOPIC --to end`; to empty the topic for all \
      readers, use `metaq topic delete TOPIC`, then `metaq topic create TOPIC`";
 
 /// Subcommands and options of Kafka's and other tools. Each entry has the metaq command that the word follows (empty:
@@ -69,8 +68,7 @@ const FOREIGN_WORD_HINTS: &[(&str, &str, &str)] = &[
 ];
 
 const LISTEN: &str = "Apache's NameServer ignores `-n`: leave it out, or choose the address with `--listen HOST:PORT`";
-const NO_PROXY: &str =
-    "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings as `key=value` lines with `-c FILE`";
+const NO_PROXY: &str = "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings as `key=value` lines with `-c FILE`";
 const NO_CONTROLLER: &str = "controllers run in the NameServers: start three with `metaq nameserver --peers`";
 
 /// The options of Apache's proxy that have one dash and two letters, and their long names.

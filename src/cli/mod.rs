@@ -24,7 +24,7 @@ use self::serve::peers::PeersArgs;
 use self::serve::settings::Given;
 use self::serve::standby::StandbyArgs;
 use self::serve::temporary::TemporaryArgs;
-use self::serve::up::{up, MoreUpArgs};
+use self::serve::up::{MoreUpArgs, up};
 use self::serve::{console, secure};
 use self::support::output::{self, tell};
 pub use self::support::{EXIT_BUG, EXIT_REFUSED, EXIT_UNREACHABLE, EXIT_USAGE};

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use clap::{Arg, Args, Command, CommandFactory};
 
+use super::Cli;
 use super::bench::Common;
 use super::support::login::LoginArgs;
 use super::support::show::{ConfirmArgs, ListArgs};
-use super::Cli;
 use crate::admin::cluster::ScopeArgs;
-use crate::env::{real, OpenMode};
+use crate::env::{OpenMode, real};
 use crate::http::HttpArgs;
 
 const VARIABLE: &str = "METAQ_WRITE_REFERENCE";

@@ -7,7 +7,7 @@ use std::path::Path;
 use clap::{Arg, Command, CommandFactory};
 
 use super::Cli;
-use crate::env::{real, OpenMode};
+use crate::env::{OpenMode, real};
 
 const SNAPSHOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/interface/commands.txt");
 const LIST_BYTES_MAX: usize = 1 << 20;

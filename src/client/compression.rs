@@ -4,10 +4,10 @@ use std::io::Write;
 
 use flate2::write::ZlibEncoder;
 use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder as Lz4Encoder, FrameInfo};
-use ruzstd::encoding::{compress_to_vec, CompressionLevel};
+use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 pub use crate::proto::message::packed::UnpackError;
-pub(super) use crate::proto::message::packed::{unpack_within, UNPACKED_MAX};
+pub(super) use crate::proto::message::packed::{UNPACKED_MAX, unpack_within};
 use crate::proto::message::sys_flag::{self, Compression};
 
 /// The zlib compression level that the Java client uses.

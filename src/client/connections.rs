@@ -8,17 +8,17 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use tracing::Instrument;
 
 use super::error::Error;
 use super::instance::Shared;
 use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
-use super::timing::{within, Deadline};
+use super::timing::{Deadline, within};
 use crate::env::{Changes, Env};
-use crate::net::{connect, CallError, ConnectionHandle, Request};
-use crate::proto::remoting::{response, Command};
+use crate::net::{CallError, ConnectionHandle, Request, connect};
+use crate::proto::remoting::{Command, response};
 
 /// The most pending requests on one connection.
 const IN_FLIGHT_MAX: usize = 65_535;

@@ -1,7 +1,7 @@
 //! The client's error type, which also tells whether a retry can help.
 
 use crate::proto::error_texts::{self, ConnectionFailure};
-use crate::proto::remoting::{response, Reason};
+use crate::proto::remoting::{Reason, response};
 
 /// Why a request to a server failed.
 ///

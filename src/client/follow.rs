@@ -12,7 +12,7 @@ use futures::future::join_all;
 
 use super::instance::Shared;
 use super::rules::route::MASTER_ID;
-use crate::env::{spawn, Env};
+use crate::env::{Env, spawn};
 use crate::maps::CollectMap;
 
 const TICK: Duration = Duration::from_millis(500);
@@ -49,11 +49,7 @@ impl Shared {
 
     /// How long a consumer pauses after an error of `broker`.
     pub fn pause_after_error(&self, broker: &str, usual: Duration) -> Duration {
-        if self.has_failover(broker) {
-            AFTER_ERROR
-        } else {
-            usual
-        }
+        if self.has_failover(broker) { AFTER_ERROR } else { usual }
     }
 
     /// Records whether a broker name has failover, as a NameServer reports it. The first broker name with failover

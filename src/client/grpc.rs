@@ -1,23 +1,23 @@
 //! A minimal client of the gRPC port, for tests, the simulator and `metaq bench`. It makes single calls and nothing else.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use h2::client::{ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
 use http::HeaderMap;
 use tokio::sync::oneshot;
 
 use super::ClientOptions;
-use crate::env::{spawn, Clock, Credentials, Env};
-use crate::net::tls::Connector;
+use crate::env::{Clock, Credentials, Env, spawn};
 use crate::net::Http2Io;
+use crate::net::tls::Connector;
 use crate::proto::grpc::frame::{self, Frames};
 use crate::proto::grpc::{
-    headers, Bytes, Message, Method, ReceiveMessageRequest, Rpc, Status, TelemetryCommand, PATH_PREFIX,
+    Bytes, Message, Method, PATH_PREFIX, ReceiveMessageRequest, Rpc, Status, TelemetryCommand, headers,
 };
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);

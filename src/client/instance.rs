@@ -21,11 +21,11 @@ use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
 use super::silence::Silence;
 use super::trace::Tracer;
-use crate::env::{spawn, Credentials, Env, Published};
-use crate::net::tls::Connector;
+use crate::env::{Credentials, Env, Published, spawn};
 use crate::net::Dialer;
+use crate::net::tls::Connector;
 use crate::proto::error_texts;
-use crate::proto::remoting::{response, Command};
+use crate::proto::remoting::{Command, response};
 
 /// The interval of route refreshes and heartbeats.
 const UPKEEP_PERIOD: Duration = Duration::from_secs(30);

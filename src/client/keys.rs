@@ -26,7 +26,7 @@ impl MessageKeys {
     pub fn next(&self, now: Millis) -> String {
         let now = (now.0.max(0) as u64) << COUNTER_BITS;
         let step = |last: u64| Some(now.max(last + 1));
-        let last = self.last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step).unwrap_or(0);
+        let last = self.last.try_update(Ordering::Relaxed, Ordering::Relaxed, step).unwrap_or(0);
         self.keys.next(Millis((now.max(last + 1) >> COUNTER_BITS) as i64))
     }
 }

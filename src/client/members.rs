@@ -10,12 +10,12 @@ use super::instance::Shared;
 use super::message::Received;
 use super::remote::ANSWER_LIMIT;
 use super::rules::memberships::{Membership, Memberships};
-use crate::env::{spawn, BoxFuture};
+use crate::env::{BoxFuture, spawn};
 use crate::proto::body::{
-    to_vec, ConsumeMessageDirectlyResult, ConsumerData, HeartbeatData, MessageQueue, ProducerData,
+    ConsumeMessageDirectlyResult, ConsumerData, HeartbeatData, MessageQueue, ProducerData, to_vec,
 };
 use crate::proto::remoting::requests::UnregisterClient;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The producers and consumers of one client, by group.
 #[derive(Default)]

@@ -12,7 +12,7 @@ use crate::proto::body::MessageQueue;
 use crate::proto::message::names::{self, validate_topic};
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::sys_flag::Compression;
-use crate::proto::message::{ids, parse, properties, BodyCrc, Parsed, RecordView};
+use crate::proto::message::{BodyCrc, Parsed, RecordView, ids, parse, properties};
 use crate::proto::remoting::requests::PushReplyMessage;
 
 /// A message to be sent.

@@ -78,7 +78,7 @@ pub use crate::env::Credentials;
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
-pub(crate) use admin::{Controllers, KnownGroups, RunningInfo, Wanted, IN_FLIGHT};
+pub(crate) use admin::{Controllers, IN_FLIGHT, KnownGroups, RunningInfo, Wanted};
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,
@@ -98,5 +98,5 @@ pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};
 #[cfg(feature = "operations")]
 pub(crate) use {
-    admin::Search, admin::REPLACEMENTS, admin::UNFINISHED_COMMANDS, consumer::Scanner, unpacking::Allowance,
+    admin::REPLACEMENTS, admin::Search, admin::UNFINISHED_COMMANDS, consumer::Scanner, unpacking::Allowance,
 };

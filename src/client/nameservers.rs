@@ -10,13 +10,13 @@ use futures::{FutureExt, StreamExt};
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
-use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
-use super::timing::{within, Deadline};
+use super::rules::route::{MASTER_ID, Route, TEMPLATE_TOPIC};
+use super::timing::{Deadline, within};
 use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
-use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
+use crate::proto::body::{BrokerData, ClusterInfo, TopicList, TopicRouteData, from_slice};
 use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// How long to wait for a NameServer before also sending the request to the next one.
 const NEXT_AFTER: Duration = Duration::from_millis(300);

@@ -11,11 +11,11 @@ use super::error::Error;
 use super::message::{Message, Received};
 use super::producer::{Durability, SendError, Sent};
 use super::{Client, MessageQueue};
-use crate::audit::file::{encode, Block, Consumer, Entry, Zero, FILE_LEN_MAX};
+use crate::audit::file::{Block, Consumer, Entry, FILE_LEN_MAX, Zero, encode};
 use crate::audit::history::{Event, Place, Queue};
-use crate::audit::mark::{number, Fingerprint, FOREIGN, PROPERTY};
-use crate::env::{spawn, Env, File, OpenMode};
-use crate::proto::message::{delay_levels, properties, DelayLevels};
+use crate::audit::mark::{FOREIGN, Fingerprint, PROPERTY, number};
+use crate::env::{Env, File, OpenMode, spawn};
+use crate::proto::message::{DelayLevels, delay_levels, properties};
 
 /// The most events that are buffered before a write.
 const GATHERED_MAX: usize = 16 * 1024;

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use super::MessageQueue;
 use super::error::Error;
 use super::instance::Shared;
 use super::rules::route::MASTER_ID;
-use super::MessageQueue;
 use crate::env::Millis;
 use crate::proto::remoting::requests::{
     BoundaryType, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset, SearchOffsetByTimestamp,
     UpdateConsumerOffset,
 };
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The usual timeout of a request.
 pub(super) const ANSWER_LIMIT: Duration = Duration::from_secs(3);

@@ -10,15 +10,15 @@ use super::instance::Shared;
 use super::members::GroupMember;
 use super::message::Received;
 use super::producer::HalfMessageId;
-use crate::env::{spawn, Canary};
+use crate::env::{Canary, spawn};
 use crate::net::{Answer, ConnectionHandle, Output, Service};
-use crate::proto::body::{from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody};
+use crate::proto::body::{GetConsumerStatusBody, MessageQueue, ResetOffsetBody, from_slice, to_vec};
 use crate::proto::message::properties;
 use crate::proto::remoting::requests::{
     CheckTransactionState, ConsumeMessageDirectly, GetConsumerRunningInfo, GetConsumerStatus, NotifyConsumerIdsChanged,
     PushReplyMessage, ResetConsumerClientOffset,
 };
-use crate::proto::remoting::{encode_response, request, response, Head, RawFrame, Response};
+use crate::proto::remoting::{Head, RawFrame, Response, encode_response, request, response};
 
 /// Serves the requests of all connections of one client.
 pub(super) struct ServerRequests {

@@ -9,8 +9,8 @@ use std::time::Duration;
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
-use crate::env::{spawn, Retry};
-use crate::proto::remoting::{request, Command};
+use crate::env::{Retry, spawn};
+use crate::proto::remoting::{Command, request};
 
 /// A NameServer is skipped only if its request took this long to fail. A faster failure, as at a closed port, is cheap.
 pub(crate) const SLOW_FAILURE: Duration = Duration::from_secs(1);

@@ -1,6 +1,6 @@
 //! Timeouts and deadlines on the `Env` clock.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;

@@ -13,12 +13,12 @@ use tokio::sync::{mpsc, oneshot};
 use super::instance::{Client, Shared};
 use super::message::Received;
 use super::producer::{SendError, Sent};
-use super::timing::{within, Deadline};
+use super::timing::{Deadline, within};
 use super::{Error, Message};
-use crate::env::{spawn, Clock};
+use crate::env::{Clock, spawn};
 use crate::proto::message::names::validate_topic;
 use crate::proto::message::properties;
-use crate::proto::message::system::{is_system_topic, TRACE_TOPIC};
+use crate::proto::message::system::{TRACE_TOPIC, is_system_topic};
 use crate::proto::message::trace::{Trace, TraceKind};
 
 /// The producer group that sends trace messages.

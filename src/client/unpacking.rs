@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::compression::{unpack_within, UnpackError, UNPACKED_MAX};
+use super::compression::{UNPACKED_MAX, UnpackError, unpack_within};
 use super::message::Received;
 
 /// The most decompressed bytes of one poll or one listener call. The largest allowed body fits.

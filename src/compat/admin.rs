@@ -1,12 +1,12 @@
 //! The released modules below `metaq::broker::admin`, whose functions return a remoting response.
 
+use crate::broker::BrokerError;
 use crate::broker::admin::health::Health;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::clients::Clients;
 use crate::broker::groups::GroupView;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::{TopicTable, TopicView};
-use crate::broker::BrokerError;
 use crate::config::broker::BrokerConfig;
 use crate::env::Millis;
 use crate::frontend::remoting::handlers::json;
@@ -68,7 +68,7 @@ pub mod offsets {
 pub mod progress {
     use super::*;
     use crate::ops::admin::progress as today;
-    pub use crate::ops::admin::progress::{progress, Progress, Wanted};
+    pub use crate::ops::admin::progress::{Progress, Wanted, progress};
 
     /// The response to request 208.
     pub fn consume_stats(broker: &str, store: &Store, statistics: &Statistics, progress: &[Progress]) -> Answer {
@@ -97,7 +97,7 @@ pub mod progress {
 pub mod queues {
     use super::*;
     use crate::ops::admin::queues as today;
-    pub use crate::ops::admin::queues::{asked_subscription, EntryQuery, ENTRIES_MAX};
+    pub use crate::ops::admin::queues::{ENTRIES_MAX, EntryQuery, asked_subscription};
 
     /// The response to request 321.
     pub fn entries(query: &EntryQuery<'_>, subscription: Option<SubscriptionData>, store: &Store) -> Answer {

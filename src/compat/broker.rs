@@ -5,8 +5,8 @@ pub use crate::server::BrokerHandle;
 
 /// The delay levels.
 pub mod delay {
-    pub use crate::actors::broker::delayed::{restored, DelayMessage, State};
-    pub use crate::compat::adapters::{progress, DelayActor, DelayArguments};
+    pub use crate::actors::broker::delayed::{DelayMessage, State, restored};
+    pub use crate::compat::adapters::{DelayActor, DelayArguments, progress};
 }
 
 /// Deliveries of due messages.
@@ -22,7 +22,7 @@ pub mod errors {
 
 /// Requests other than sends and pulls.
 pub mod handlers {
-    pub use crate::compat::adapters::{handle, only_on_master, Call};
+    pub use crate::compat::adapters::{Call, handle, only_on_master};
     pub use crate::frontend::remoting::handlers::Refused;
 }
 
@@ -44,7 +44,7 @@ pub mod keeper {
 
 /// A slave's copy of its master's tables.
 pub mod metadata_sync {
-    pub use crate::actors::broker::slave_sync::{header, marks, MetadataSyncMessage, State};
+    pub use crate::actors::broker::slave_sync::{MetadataSyncMessage, State, header, marks};
     pub use crate::compat::adapters::{MetadataSync, MetadataSyncArguments};
 }
 
@@ -87,12 +87,12 @@ pub mod service {
 /// The state of a broker.
 pub mod shared {
     pub use crate::compat::settings::Settings;
-    pub use crate::compat::shared::{monotonic, Parts, Shared};
+    pub use crate::compat::shared::{Parts, Shared, monotonic};
 }
 
 /// Messages with a delivery time.
 pub mod timer {
-    pub use crate::actors::broker::timed::{ApacheProgress, State, TimerMessage, TimerStatus, RECALLS_PER_SECOND_MAX};
+    pub use crate::actors::broker::timed::{ApacheProgress, RECALLS_PER_SECOND_MAX, State, TimerMessage, TimerStatus};
     pub use crate::compat::adapters::TimerActor;
 }
 

@@ -4,15 +4,15 @@
 use crate::access::{Actions, ChangeError, Denied, Kind, Right};
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::store_failure;
-use crate::broker::role::Step;
 use crate::broker::BrokerError;
-use crate::config::broker::{Update, UpdateError, Warning, MOVED_TO};
+use crate::broker::role::Step;
+use crate::config::broker::{MOVED_TO, Update, UpdateError, Warning};
 use crate::config::nameserver;
 use crate::frontend::remoting::responses::refusal;
 use crate::ha::leadership::NotPromoted;
 use crate::proto::controller::{HeartbeatAnswer, RETIRED};
-use crate::proto::remoting::{response, Command, Reason, Response};
-use crate::proto::{error_texts, QueueOffset};
+use crate::proto::remoting::{Command, Reason, Response, response};
+use crate::proto::{QueueOffset, error_texts};
 use crate::store::StoreError;
 
 /// A response without the field `reason`.

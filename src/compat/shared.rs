@@ -43,8 +43,8 @@ use crate::frontend::Backend;
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::ConnectionHandle;
-use crate::proto::message::unique_key::UniqueKeys;
 use crate::proto::PhysicalOffset;
+use crate::proto::message::unique_key::UniqueKeys;
 use crate::store::{AppendBatch, Store, Stored};
 
 /// Every field is a second handle to what a part holds, and every method calls that part.

@@ -322,11 +322,7 @@ impl BrokerConfig {
 
     /// The replication port: `haListenPort`, or `listenPort` + 1 if that is 0.
     pub fn ha_port(&self) -> u16 {
-        if self.ha_listen_port == 0 {
-            self.listen_port.wrapping_add(1)
-        } else {
-            self.ha_listen_port
-        }
+        if self.ha_listen_port == 0 { self.listen_port.wrapping_add(1) } else { self.ha_listen_port }
     }
 
     /// The number of replicas that a send waits for, including the master. For a `MASTER`, it holds only until that has
@@ -369,11 +365,7 @@ impl BrokerConfig {
 
     /// The mask for topic permissions in routes. It makes clients leave a broker that is being drained.
     pub fn route_permission(&self) -> i32 {
-        if self.is_readable() && self.is_writable() {
-            !0
-        } else {
-            self.broker_permission
-        }
+        if self.is_readable() && self.is_writable() { !0 } else { self.broker_permission }
     }
 
     /// Checks that `brokerRole` and `brokerId` agree. A broker does not start otherwise.

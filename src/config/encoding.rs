@@ -31,8 +31,8 @@ impl Encoding {
         let (mark, mut charset) = MARKS.into_iter().find(|(mark, _)| bytes.starts_with(mark)).unwrap_or_default();
         let bytes = &bytes[mark.len()..];
         let text = if let Charset::Utf16 { big_endian } = charset {
-            let unit = |pair: &[u8]| u16::from_be_bytes(ordered([pair[0], pair[1]], big_endian));
-            let units: Vec<u16> = bytes.chunks_exact(2).map(unit).collect();
+            let unit = |pair: &[u8; 2]| u16::from_be_bytes(ordered(*pair, big_endian));
+            let units: Vec<u16> = bytes.as_chunks::<2>().0.iter().map(unit).collect();
             match String::from_utf16(&units) {
                 Ok(text) if bytes.len().is_multiple_of(2) => text,
                 _ => return Err("it begins as UTF-16 but is not valid UTF-16; save it as UTF-8".to_owned()),
@@ -76,9 +76,5 @@ impl Encoding {
 
 /// Converts between big-endian and the file's byte order.
 fn ordered([first, second]: [u8; 2], big_endian: bool) -> [u8; 2] {
-    if big_endian {
-        [first, second]
-    } else {
-        [second, first]
-    }
+    if big_endian { [first, second] } else { [second, first] }
 }

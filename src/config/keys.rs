@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use super::apache::{is_implied_by_failover, Server};
+use super::apache::{Server, is_implied_by_failover};
 use super::{properties, security, values};
 
 /// Why a setting was not changed.
@@ -64,11 +64,7 @@ impl SetError {
 /// The value for display: a placeholder if it is or may contain a secret.
 pub(crate) fn hidden<'a>(key: &str, value: &'a str) -> &'a str {
     let may_hold_secret = key == "tieredStoreUrl" && value.contains(['@', '?', '#']);
-    if may_hold_secret || security::is_secret(key) && !value.is_empty() {
-        security::HIDDEN
-    } else {
-        value
-    }
+    if may_hold_secret || security::is_secret(key) && !value.is_empty() { security::HIDDEN } else { value }
 }
 
 fn hint(nearest: Option<&str>) -> String {
@@ -143,20 +139,20 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
 ) -> Result<Option<S>, SetError> {
     let (key, value) = security::canonical(key, value);
     check_supported(server, key, value)?;
-    if let Some(default) = security::default_of(key) {
-        if !fields(settings).contains_key(key) {
-            // `settings` lacks this security key, so only its default is accepted. The two keys below take any value:
-            // Apache's defaults for them differ from metaq's, and they matter only to servers that use TLS.
-            let has_no_effect = default.eq_ignore_ascii_case(value.trim())
-                || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
-            let reason = match server {
-                Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
-                Server::NameServer => {
-                    "these settings do not have this key; a NameServer takes only those of SecurityConfig"
-                }
-            };
-            return if has_no_effect { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
-        }
+    if let Some(default) = security::default_of(key)
+        && !fields(settings).contains_key(key)
+    {
+        // `settings` lacks this security key, so only its default is accepted. The two keys below take any value:
+        // Apache's defaults for them differ from metaq's, and they matter only to servers that use TLS.
+        let has_no_effect = default.eq_ignore_ascii_case(value.trim())
+            || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
+        let reason = match server {
+            Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
+            Server::NameServer => {
+                "these settings do not have this key; a NameServer takes only those of SecurityConfig"
+            }
+        };
+        return if has_no_effect { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
     }
     // `BrokerConfig` lacks these Apache keys. It ignores them, unless they enable the metrics port.
     let extra = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort", "priorityOrderAsc"];

@@ -1,6 +1,6 @@
 //! Refuses an unknown key that looks like a misspelt security setting. Other unknown keys only get a warning.
 
-use super::apache::{Server, PROXY_SECURITY};
+use super::apache::{PROXY_SECURITY, Server};
 use super::broker::BrokerSettings;
 use super::keys::{self, SetError};
 use super::nameserver::NameServerSettings;

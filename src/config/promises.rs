@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use Promise::{AtLeast, Compared, Keeps, SameValue, UpTo};
 
-use super::broker::{BrokerConfig, BrokerSettings, BODY_BYTES_MAX};
+use super::broker::{BODY_BYTES_MAX, BrokerConfig, BrokerSettings};
 use super::{keys, used};
 use crate::maps::CollectMap;
 

@@ -43,11 +43,7 @@ fn table(entries: &[Entry]) -> String {
 }
 
 fn value(text: &str) -> String {
-    if text.is_empty() {
-        "empty".to_owned()
-    } else {
-        format!("`{text}`")
-    }
+    if text.is_empty() { "empty".to_owned() } else { format!("`{text}`") }
 }
 
 fn refused() -> String {

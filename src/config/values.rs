@@ -42,7 +42,7 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "namesrvAddr" if !addresses(value).all(is_host_and_port) => "HOST:PORT is expected, several separated by `;`",
         "haMasterAddress" if !value.is_empty() && !is_host_and_port(value) => "HOST:PORT is expected",
         "serviceAddress" | "outsideAddress" if !value.is_empty() => {
-            return reachable_address(value).map(drop).map_err(str::to_owned)
+            return reachable_address(value).map(drop).map_err(str::to_owned);
         }
         "bindAddress" if !is_host(value) => "an IP address or a host name is expected, without a port",
         "brokerIP1" | "brokerIP2" if !value.is_empty() && !is_host(value) => {

@@ -3,14 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::groups::{because, Refusal, MEMBERS_MAX};
+use super::groups::{MEMBERS_MAX, Refusal, because};
 use crate::proto::controller::{Application, Group, Report, RunningMaster};
 use crate::store::epoch::Epochs;
 
 /// The error for a broker that ran without automatic failover, and cannot join the replica group of its broker name
 /// because its log is unrelated to the group's. The text gives the two remedies.
-pub(crate) const OTHER_HISTORY: &str =
-    "this store has another history than the group of its brokerName, which was formed without it. To go on from this store, \
+pub(crate) const OTHER_HISTORY: &str = "this store has another history than the group of its brokerName, which was formed without it. To go on from this store, \
      stop all nodes, and run `metaq store recover` on its folder. To join the group instead, keep the folder under another \
      name, and start the node again";
 

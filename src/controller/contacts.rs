@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::env::Millis;
 use crate::maps::CollectMap;
-use crate::proto::controller::{Application, Group, Heartbeat, Report, FORMER_GROUPS_MAX};
+use crate::proto::controller::{Application, FORMER_GROUPS_MAX, Group, Heartbeat, Report};
 
 /// The maximum number of broker processes whose heartbeats are kept.
 pub(super) const CONTACTS_MAX: usize = 10_000;

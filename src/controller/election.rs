@@ -7,8 +7,8 @@ use super::groups::Step;
 use super::spread::Load;
 use crate::env::{Canaries, Canary};
 use crate::maps::CollectMap;
-use crate::proto::controller::{Fitness, Group, Report};
 use crate::proto::PhysicalOffset;
+use crate::proto::controller::{Fitness, Group, Report};
 use crate::store::epoch::{Epochs, Lineage};
 
 /// The input of an election: a replica group, and the heartbeat reports of its live members.

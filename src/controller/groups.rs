@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::marks;
-use crate::env::{debug_invariant, Canaries, Canary};
+use crate::env::{Canaries, Canary, debug_invariant};
 use crate::maps::CollectMap;
 use crate::proto::controller::{Alter, Application, Group};
 use crate::proto::marks::{MissedChange, Served};
@@ -241,10 +241,10 @@ impl Groups {
     fn adopt(&mut self, name: &str, group: &Group) -> Result<(), Refusal> {
         match self.0.get(name) {
             Some(known) if !known.manual && !known.retired || known.version >= group.version => {
-                return Err(Refusal::Stale)
+                return Err(Refusal::Stale);
             }
             None if self.0.len() >= GROUPS_MAX => {
-                return because(format!("the controllers are at their limit of {GROUPS_MAX} replica groups"))
+                return because(format!("the controllers are at their limit of {GROUPS_MAX} replica groups"));
             }
             _ => {}
         }

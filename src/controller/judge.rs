@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::adoption::{has_history_of, Adoption, OTHER_HISTORY};
+use super::adoption::{Adoption, OTHER_HISTORY, has_history_of};
 use super::contacts::{Contact, Contacts};
 use super::election::Ballot;
-use super::groups::{admit, because, Change, Groups, Refusal, Step};
+use super::groups::{Change, Groups, Refusal, Step, admit, because};
 use super::recovery::{self, BEFORE_RECOVERY};
 use super::spread::Load;
 use super::standbys::Standbys;
@@ -14,7 +14,7 @@ use super::twins::{Rival, Twins};
 use crate::env::{Canaries, Canary, Millis};
 use crate::maps::CollectMap;
 use crate::proto::controller::{
-    Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish, RETIRED,
+    Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, RETIRED, Wish,
 };
 use crate::proto::marks::SHARED_PENDING_CHANGES_MAX;
 use crate::proto::remoting::Reason;
@@ -450,7 +450,7 @@ impl Judge {
             // A master of release 0.4.0 reports in one request all the missed metadata changes that it has now applied.
             // There can be one more than the limit: the pending change that stands for all ACL users.
             Wish::Served(served) if served.len() > SHARED_PENDING_CHANGES_MAX + 1 => {
-                return because("too many pending changes")
+                return because("too many pending changes");
             }
             Wish::Served(served) => Step::Served { epoch: *epoch, served: served.clone() },
             Wish::HandOver(to) => {

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::groups::{because, Refusal};
+use super::groups::{Refusal, because};
 use crate::maps::CollectMap;
 use crate::proto::controller::Group;
 use crate::proto::marks::{
-    Edit, KeptFields, MissedChange, PendingChange, Row, Served, PENDING_CHANGES_MAX, SHARED_PENDING_CHANGES_MAX,
+    Edit, KeptFields, MissedChange, PENDING_CHANGES_MAX, PendingChange, Row, SHARED_PENDING_CHANGES_MAX, Served,
 };
 
 /// The maximum number of replica groups that a missed change lists as sources to copy from. Any one of them is enough.

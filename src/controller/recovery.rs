@@ -2,12 +2,11 @@
 //!
 //! The new group has another id than the former one, so no store from before the recovery can join it (INV-FO-14).
 
-use super::groups::{because, Refusal};
+use super::groups::{Refusal, because};
 use crate::proto::controller::{Application, Group};
 
 /// The refusal of a store whose group has been recovered from another store.
-pub(super) const BEFORE_RECOVERY: &str =
-    "this store is from before the recovery of its replica group, and may have messages that the group lacks. Keep its \
+pub(super) const BEFORE_RECOVERY: &str = "this store is from before the recovery of its replica group, and may have messages that the group lacks. Keep its \
      folder under another name, and start the node again: it then joins as a new member";
 
 /// Builds the group of a founder, which is its only member. `before` is a retired group of this name, and `drawn` a

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::groups::{because, Change, Groups, Refusal, Step, GROUPS_MAX};
+use super::groups::{Change, GROUPS_MAX, Groups, Refusal, Step, because};
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::controller::Group;
-use crate::proto::standby::{check_name, CopyReport, StandbyAnswer, StandbyHeartbeat, StandbyLag};
+use crate::proto::standby::{CopyReport, StandbyAnswer, StandbyHeartbeat, StandbyLag, check_name};
 
 /// The most standbys of a cluster.
 const STANDBYS_MAX: usize = 8;

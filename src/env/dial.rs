@@ -1,14 +1,14 @@
 //! Opens outgoing connections: DNS lookup, TCP connect and TLS handshake. An error names the step that failed.
 
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, select_all, Either, FutureExt};
+use futures::future::{Either, FutureExt, select, select_all};
 
-use super::{name_and_port, BoxFuture, Env, Pinned, Stream};
+use super::{BoxFuture, Env, Pinned, Stream, name_and_port};
 
 /// How long an address of a name may be silent before the next one is tried as well.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::{thresholds, Point, Threshold};
+use super::{Point, Threshold, thresholds};
 
 /// A bug planted on purpose, to prove that the simulator's checkers find it. Each variant describes the *wrong*
 /// behaviour. None is ever on in the shipped build.

@@ -54,7 +54,7 @@ impl Secret {
 
     /// Derives a key for another `purpose`. It uses SHA-256 instead of SHA-1, so that no request signature reveals it.
     pub(crate) fn derive(&self, purpose: &str) -> ring::hmac::Key {
-        use ring::hmac::{sign, Key, HMAC_SHA256};
+        use ring::hmac::{HMAC_SHA256, Key, sign};
         Key::new(HMAC_SHA256, sign(&Key::new(HMAC_SHA256, self.text.as_bytes()), purpose.as_bytes()).as_ref())
     }
 }

@@ -47,8 +47,8 @@ pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub use clock::{Clock, Millis};
 pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
-pub(crate) use disk::{offload, offload_if_many, MANY_ROWS};
-pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space, FOLIO_MAX};
+pub use disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
+pub(crate) use disk::{MANY_ROWS, offload, offload_if_many};
 pub(crate) use failures::Failures;
 pub use faults::Faults;
 #[doc(hidden)]
@@ -62,20 +62,20 @@ pub use invariants::mute_invariants;
 pub(crate) use invariants::{are_invariants_muted, debug_invariant, invariant};
 pub use log_limit::{LogLimit, Pass};
 #[doc(hidden)]
-pub use marks::{is_listed, listen, reached, MARKS};
+pub use marks::{MARKS, is_listed, listen, reached};
 pub(crate) use names::name_and_port;
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};
-pub(crate) use points::pause_point;
 #[cfg(feature = "sim")]
 pub use points::Point;
 #[cfg(not(feature = "sim"))]
 pub(crate) use points::Point;
+pub(crate) use points::pause_point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
 pub use rng::Rng;
-pub(crate) use shared_name::{only_name, Pinned};
+pub(crate) use shared_name::{Pinned, only_name};
 pub(crate) use slow_syncs::{SlowSync, SlowSyncs};
-pub(crate) use supervision::{catch_panic, isolate_connection, spawn_actor, StartError, TaskScope};
+pub(crate) use supervision::{StartError, TaskScope, catch_panic, isolate_connection, spawn_actor};
 pub(crate) use task::spawn;
 #[cfg(feature = "sim")]
 pub use thresholds::Threshold;

@@ -10,10 +10,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::future::{select, Either, FutureExt, Shared};
+use futures::future::{Either, FutureExt, Shared, select};
 
 use super::shared_name::servers_among;
-use super::{spawn, BoxFuture, Canary, Clock, Env, Net};
+use super::{BoxFuture, Canary, Clock, Env, Net, spawn};
 
 /// How long a look-up may take. glibc tries up to three servers twice, for 5 s each.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(30);

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use futures::future::{select, FutureExt};
+use futures::future::{FutureExt, select};
 
-use super::{name_and_port, Canary, Env};
+use super::{Canary, Env, name_and_port};
 
 /// How long a name's first look-up is waited for. Until it ends, the name counts as one server.
 const FIRST_LOOK_UP_LIMIT: Duration = Duration::from_secs(6);

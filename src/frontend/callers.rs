@@ -1,8 +1,8 @@
 //! Accounts a connection to the users that send requests on it, and applies their limits. Without access control, it is
 //! accounted to its address.
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use smallvec::SmallVec;
@@ -28,7 +28,7 @@ pub(super) struct Callers {
     /// The connection's slot in the server's connection limit, until its first caller claims it.
     slot: Option<ConnectionSlot>,
     /// The callers counted on this connection. A proxy can have several users on one.
-    present: SmallVec<[(Party, Presence); 1]>,
+    present: SmallVec<(Party, Presence), 1>,
 }
 
 impl Callers {

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use crate::access::Caller;
 use crate::env::Env;
-use crate::proto::remoting::signature::ACCESS_KEY;
 use crate::proto::remoting::Command;
+use crate::proto::remoting::signature::ACCESS_KEY;
 
 impl Caller {
     /// Prepares `command` for forwarding on behalf of this caller, by the server with this `env`. The other broker

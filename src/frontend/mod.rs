@@ -19,7 +19,7 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle};
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::state::tier::TierHandle;
-use crate::actors::state::{lite, lock, Log, LongPolls, Node, Peers, Replication, Tables};
+use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables, lite, lock};
 use crate::env::{ConnectionId, LogLimit};
 use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::group_report::GroupReporter;

@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::actors::controller::fuzzing as raft;
 use crate::controller::{Change, Groups, Judge, Ordered, TICK_MS};

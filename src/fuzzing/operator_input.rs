@@ -1,10 +1,10 @@
 //! Fuzz checks for the files that an operator passes to commands.
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::json;
 
 use crate::admin::definition::Definition;
-use crate::admin::messages::saved::{properties_of, Content};
+use crate::admin::messages::saved::{Content, properties_of};
 use crate::client::Message;
 
 /// The file of `cluster apply`. An error names the file.

@@ -1,6 +1,6 @@
 //! Fuzz checks for the PROXY protocol's header.
 
-use crate::proto::proxy::{parse, Beginning};
+use crate::proto::proxy::{Beginning, parse};
 
 /// The first bytes of a connection. A header reads the same however it is cut, and whatever follows it.
 pub fn proxy(bytes: &[u8]) -> bool {

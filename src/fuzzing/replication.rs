@@ -1,14 +1,14 @@
 //! Fuzz checks for the frames between a master and a slave, in both HA protocols.
 
 use crate::env::Millis;
+use crate::ha::LogView;
 use crate::ha::follower::{FollowError, Follower, Protocol};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::part_buffer::PartBuffer;
-use crate::ha::LogView;
-use crate::proto::ha::member::{Hello, HELLO_LEN};
-use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
-use crate::proto::ha::{plain, switch, Decoded};
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::member::{HELLO_LEN, Hello};
+use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
+use crate::proto::ha::{Decoded, plain, switch};
 use crate::store::epoch::{Epochs, Lineage, Parting};
 
 const SEGMENT_SIZE: u64 = 1_000;

@@ -1,12 +1,12 @@
 //! The slave's side of the replication protocol, as a state machine: takes the master's bytes, and yields log data and
 //! acknowledgements.
 
-use super::part_buffer::PartBuffer;
 use super::Pulse;
+use super::part_buffer::PartBuffer;
 use crate::env::Millis;
-use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
-use crate::proto::ha::{plain, switch, Decoded, FrameError};
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
+use crate::proto::ha::{Decoded, FrameError, plain, switch};
 
 /// The maximum size of the log data in one frame, in bytes. RocketMQ's slaves accept no more.
 const PART_MAX: u32 = 4 << 20;

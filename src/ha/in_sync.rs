@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::slowness::Slowness;
-use crate::env::{debug_invariant, invariant, Canaries, Canary, Millis};
+use crate::env::{Canaries, Canary, Millis, debug_invariant, invariant};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
 

@@ -4,10 +4,10 @@
 //! until the slave has reported its log's end. It then streams without waiting for acknowledgements.
 
 use super::{LogView, Pulse};
-use crate::env::{invariant, Canaries, Canary, Millis};
-use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake, EPOCHS_MAX};
-use crate::proto::ha::{plain, switch, Decoded, FrameError};
+use crate::env::{Canaries, Canary, Millis, invariant};
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::switch::{EPOCHS_MAX, MasterHandshake, SlaveHandshake};
+use crate::proto::ha::{Decoded, FrameError, plain, switch};
 use crate::store::epoch::Epochs;
 
 /// How long to wait for more input, in milliseconds, if a slave's first eight bytes fit both protocols. After that,
@@ -196,10 +196,10 @@ impl Link {
         if self.input.len() + bytes.len() > INPUT_MAX {
             return Err(LinkError::Flood);
         }
-        if self.input.is_empty() {
-            if let State::Undecided { since } = &mut self.state {
-                *since = now;
-            }
+        if self.input.is_empty()
+            && let State::Undecided { since } = &mut self.state
+        {
+            *since = now;
         }
         self.input.extend_from_slice(bytes);
         if matches!(self.state, State::Undecided { .. }) {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::env::{debug_invariant, Canaries, Canary, Millis};
+use crate::env::{Canaries, Canary, Millis, debug_invariant};
 
 /// Identifies a slave, so that two connections of one slave are counted as one replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

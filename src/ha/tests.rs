@@ -1,7 +1,7 @@
 //! A master's [`Link`] and a slave's [`Follower`] at the two ends of one connection.
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::follower::{FollowError, Follower, Protocol};
 use super::link::{Link, LinkError};

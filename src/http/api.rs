@@ -3,7 +3,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{HeaderValue, SET_COOKIE};
@@ -15,12 +15,12 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::guard::{header, Peer};
+use super::guard::{Peer, header};
 use super::operation::Operation;
 use super::operations::OPERATIONS;
 use super::parameters::{self, Parameters};
-use super::reply::{reply, success, Problem, Reply};
-use super::{login, openapi, Site};
+use super::reply::{Problem, Reply, reply, success};
+use super::{Site, login, openapi};
 use crate::access::SMALL_BODY_BYTES;
 use crate::client::{ClientOptions, Credentials};
 use crate::env::real::process::on_blocking_thread;
@@ -75,10 +75,10 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     // Parsed parameters need many times the body's size in memory, so parse them only once the operation has a permit.
     let is_fan_out_read = !changes && body.is_empty() && FAN_OUT_READS.contains(&operation.path);
     permits.push(acquire_permit(site, if is_fan_out_read { &site.fan_out_reads } else { &site.operations }).await?);
-    if body.len() > SMALL_BODY_BYTES {
-        if let Some(credentials) = &credentials {
-            login::require_any_right(site, peer.remote, credentials).await?;
-        }
+    if body.len() > SMALL_BODY_BYTES
+        && let Some(credentials) = &credentials
+    {
+        login::require_any_right(site, peer.remote, credentials).await?;
     }
     let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &body, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
@@ -89,12 +89,13 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     }
     let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
     let result = run(permits, operation, subject, parameters, connection).await;
-    if changes && !is_dry_run {
-        if let Err(problem) = &result {
-            tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
-            if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
-                return result.map_err(|problem| problem.hint("the change may be incomplete"));
-            }
+    if changes
+        && !is_dry_run
+        && let Err(problem) = &result
+    {
+        tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
+        if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
+            return result.map_err(|problem| problem.hint("the change may be incomplete"));
         }
     }
     result

@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use hyper::http::uri::Authority;
 use hyper::HeaderMap;
+use hyper::http::uri::Authority;
 
 use super::reply::Problem;
 

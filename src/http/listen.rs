@@ -2,12 +2,12 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::pin::{pin, Pin};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::server::conn::http1;
@@ -19,8 +19,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::guard::Peer;
 use super::reply::{Problem, Reply};
-use super::{routes, Purpose, Site};
-use crate::env::{isolate_connection, spawn, Listener, Stream};
+use super::{Purpose, Site, routes};
+use crate::env::{Listener, Stream, isolate_connection, spawn};
 
 /// Bytes of responses that clients have not read, over all connections.
 pub(super) const UNREAD_BYTES_MAX: usize = 64 << 20;

@@ -6,18 +6,18 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use hyper::{HeaderMap, StatusCode};
 
+use super::Site;
 use super::guard::header;
 use super::reply::Problem;
-use super::Site;
 use crate::access::SMALL_BODY_BYTES;
 use crate::client::{Client, ClientOptions, Credentials, Error, Scope};
 use crate::config::security::AccessConfig;
 use crate::env::LogLimit;
 use crate::proto::error_texts;
-use crate::proto::remoting::{request, response, Reason};
+use crate::proto::remoting::{Reason, request, response};
 use crate::server::new_secret;
 
 pub(super) const COOKIE: &str = "metaq_session";

@@ -24,17 +24,17 @@ use std::sync::{Arc, OnceLock};
 use anyhow::{Context, Result};
 use clap::Args;
 use tokio::runtime::Handle;
-use tokio::sync::{oneshot, Semaphore};
+use tokio::sync::{Semaphore, oneshot};
 
 pub(crate) use self::login::Protection;
 use crate::actors::controller::ControllerHandle;
 use crate::actors::nameserver::{NameServerHandle, StandbySource};
-use crate::actors::security::{self, with_tls_file, Security};
+use crate::actors::security::{self, Security, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::client::{ClientOptions, Credentials};
 use crate::config::broker::{BrokerSettings, ExtraConfig};
 use crate::config::security::SecurityConfig;
-use crate::env::{spawn, Env, Executor, Millis};
+use crate::env::{Env, Executor, Millis, spawn};
 use crate::net::Entrance;
 use crate::server::Watched;
 

@@ -4,9 +4,9 @@ use std::any::TypeId;
 use std::num::NonZeroUsize;
 
 use clap::{Arg, ArgAction};
-use schemars::generate::SchemaSettings;
 use schemars::Schema;
-use serde_json::{json, Map, Value};
+use schemars::generate::SchemaSettings;
+use serde_json::{Map, Value, json};
 
 use super::api::SessionState;
 use super::operation::Operation;

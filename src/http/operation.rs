@@ -11,12 +11,12 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
 use super::data::{Data, LIMITS};
-use super::parameters::{Parameters, JSON};
-use super::reply::{success, Problem, Reply};
+use super::parameters::{JSON, Parameters};
+use super::reply::{Problem, Reply, success};
 use crate::admin::cluster::{Caller, ScopeArgs, Session};
 use crate::admin::record::camel_case;
 use crate::admin::text::bounded_line;
-use crate::admin::{note, Cluster, Plan};
+use crate::admin::{Cluster, Plan, note};
 use crate::client::ClientOptions;
 
 const NOTES_MAX: usize = 100;

@@ -15,13 +15,13 @@ use crate::admin::brokers::{
 };
 use crate::admin::definition::{self, ApplyArgs, Secrets};
 use crate::admin::messages::records::Message;
-use crate::admin::messages::saved::{decode_body, properties_of, Content};
+use crate::admin::messages::saved::{Content, decode_body, properties_of};
 use crate::admin::messages::send::{SendMessages, SentMessage};
 use crate::admin::messages::{self, read, send, trace};
 use crate::admin::users::{self, CreateUser, Secret};
 use crate::admin::{
-    changes, dead_letters, groups, last_hour, moving, rights, topics, transactions, usage, Cluster, Failure, NoArgs,
-    Partial,
+    Cluster, Failure, NoArgs, Partial, changes, dead_letters, groups, last_hour, moving, rights, topics, transactions,
+    usage,
 };
 
 /// The default for the maximum number of messages that a read of a topic returns.

@@ -1,9 +1,9 @@
 //! The console's page and its files, which are part of the binary.
 
 use hyper::StatusCode;
-use include_dir::{include_dir, Dir};
+use include_dir::{Dir, include_dir};
 
-use super::reply::{reply, Reply};
+use super::reply::{Reply, reply};
 
 static ASSETS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/http/assets");
 

@@ -1,22 +1,22 @@
 //! `/metrics`, `/healthz`, `/readyz` and `/masterz`: the state of this process's own servers. They need no login.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use hyper::{HeaderMap, StatusCode};
 
 use super::probes_failover::{add_controller, controller_failure};
-use super::reply::{reply, Problem, Reply};
-use super::{standby_metrics, Site};
+use super::reply::{Problem, Reply, reply};
+use super::{Site, standby_metrics};
 use crate::actors::broker::role::serving::check_master;
 use crate::admin::brokers::health::own_failure;
 use crate::client::{Client, Scope};
 use crate::env::real::{self, process};
-use crate::frontend::metrics::{add_broker, add_security, Report};
 use crate::frontend::Backend;
+use crate::frontend::metrics::{Report, add_broker, add_security};
 use crate::server::Watched;
 
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -199,7 +199,7 @@ fn add_process(report: &mut Report, site: &Site) {
 
 #[cfg(test)]
 mod tests {
-    use hyper::header::{HeaderValue, HOST};
+    use hyper::header::{HOST, HeaderValue};
 
     use super::*;
 

@@ -4,12 +4,12 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Response, StatusCode};
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::admin::failure::{self, Kind};
 use crate::client::Error;
 use crate::proto::error_texts::says_not_found;
-use crate::proto::remoting::{response, Reason};
+use crate::proto::remoting::{Reason, response};
 
 const POLICY: &str = "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
 

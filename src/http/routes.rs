@@ -6,8 +6,8 @@ use hyper::body::Incoming;
 use hyper::{Method, Request, StatusCode};
 
 use super::guard::{self, Peer};
-use super::reply::{reply, Problem, Reply};
-use super::{api, login, pages, probes, Purpose, Site};
+use super::reply::{Problem, Reply, reply};
+use super::{Purpose, Site, api, login, pages, probes};
 
 /// A request header that the response echoes, so that a load balancer's check can test large packets in both
 /// directions.
@@ -90,11 +90,7 @@ async fn admit(site: &Site, peer: Peer, request: &Request<Incoming>) -> Result<(
     let needs_known_host = peer.local.ip().to_canonical().is_loopback()
         || site.args.http_check_host && !is_probe
         || is_browsers_change && !login::is_required(site).await;
-    if needs_known_host {
-        Err(unknown_host)
-    } else {
-        Ok(())
-    }
+    if needs_known_host { Err(unknown_host) } else { Ok(()) }
 }
 
 /// Drops the reason of a failed check, which can name brokers and paths.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::Site;
 use crate::frontend::metrics::Report;

@@ -4,7 +4,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::sync::Arc;
 
 use hashbrown::HashTable;
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 
 /// A map gets its random key once it has more names. So few cannot collide enough to matter, and in a simulation each
 /// new key changes the order of all later hash maps, among them ractor's.
@@ -23,12 +23,12 @@ type Shard = HashTable<u32>;
 pub(crate) struct NameMap<V> {
     entries: Vec<(Arc<str>, V)>,
     hasher: Option<RandomState>,
-    shards: SmallVec<[Shard; 1]>,
+    shards: SmallVec<Shard, 1>,
 }
 
 impl<V> Default for NameMap<V> {
     fn default() -> NameMap<V> {
-        NameMap { entries: Vec::new(), hasher: None, shards: smallvec![Shard::new()] }
+        NameMap { entries: Vec::new(), hasher: None, shards: SmallVec::from([Shard::new()]) }
     }
 }
 
@@ -135,7 +135,7 @@ impl<V> NameMap<V> {
     }
 
     fn reindex(&mut self, shards: usize) {
-        self.shards = smallvec![Shard::new(); shards];
+        self.shards = smallvec::from_elem(Shard::new(), shards);
         (0..self.len()).for_each(|at| self.index(at));
     }
 }
@@ -152,7 +152,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -88,7 +88,7 @@ fn search<K: Ord, V>(chunk: &[(K, V)], key: &K) -> Result<usize, usize> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::server::json;
 use super::NameServer;
+use super::server::json;
 use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
 use crate::proto::remoting::{ExtFields, Response};
 

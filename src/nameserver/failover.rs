@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::RouteTable;
 use super::brokers::MASTER_ID;
 use super::topics::PERM_WRITE;
-use super::RouteTable;
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::body::route::STANDBY_SUFFIX;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::kv::ORDER_TOPIC_CONFIG;
 use super::NameServer;
+use super::kv::ORDER_TOPIC_CONFIG;
 use crate::proto::key_queues::parse;
 use crate::proto::roster::KNOWN_NAMES;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::maps::CollectMap;
-use crate::proto::body::{from_slice, to_vec, to_vec_pretty, JsonError};
+use crate::proto::body::{JsonError, from_slice, to_vec, to_vec_pretty};
 
 /// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, its key queues.
 pub const ORDER_TOPIC_CONFIG: &str = crate::proto::message::system::ORDER_TOPIC_CONFIG;

@@ -27,20 +27,20 @@ mod views;
 
 use crate::env::ConnectionId;
 
-pub use brokers::{MinBrokerChange, MASTER_ID};
+pub use brokers::{MASTER_ID, MinBrokerChange};
 pub(crate) use client_sides::{ClientSides, Sighting};
-pub use kv::{KvConfig, KvError, KvTable, KV_TEXT_BYTES_MAX, ORDER_TOPIC_CONFIG};
+pub use kv::{KV_TEXT_BYTES_MAX, KvConfig, KvError, KvTable, ORDER_TOPIC_CONFIG};
 pub(crate) use outside::Side;
 pub use registration::{
-    Master, RegisterError, Registered, Registration, BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, NAME_BYTES_MAX,
+    BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, Master, NAME_BYTES_MAX, RegisterError, Registered, Registration,
 };
-pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
+pub use requests::{COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY, body_checksum};
 pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};
 pub(crate) use template::ManagedGroup;
-pub use topics::{Queues, PERM_READ, PERM_WRITE};
+pub use topics::{PERM_READ, PERM_WRITE, Queues};
 pub use views::UnitList;
 
 /// I/O that the caller must perform, before it sends the response to the request that caused it.

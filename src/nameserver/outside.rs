@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::RouteTable;
 use super::brokers::{Group, MASTER_ID};
 use super::topics::PERM_WRITE;
-use super::RouteTable;
 use crate::proto::body::{BrokerData, ClusterInfo, TopicRouteData};
 
 /// The port of a NameServer at which a request has arrived.
@@ -126,7 +126,7 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::{RegisterError, RegistrationExtras, NAME_BYTES_MAX};
+    use super::super::registration::{NAME_BYTES_MAX, RegisterError, RegistrationExtras};
     use super::super::service_addresses::tests::{group, in_words, lose, register};
     use super::*;
 

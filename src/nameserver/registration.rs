@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::env::{Canary, ConnectionId, Millis, Pass};
-use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
+use crate::proto::body::unrouted::UnroutedBroker;
 
-use super::brokers::{Group, Member, TableSource, MASTER_ID};
-use super::topics::{Queues, PERM_WRITE};
+use super::brokers::{Group, MASTER_ID, Member, TableSource};
+use super::topics::{PERM_WRITE, Queues};
 use super::{Effect, RouteTable};
 
 /// The heartbeat timeout of a broker that specifies none, in milliseconds.

@@ -8,7 +8,7 @@ use crate::proto::remoting::requests::{
     BrokerHeartbeat, QueryDataVersion, QueryDataVersionResponse, RegisterBroker, RegisterBrokerResponse,
     RegisterTopicInNamesrv, UnregisterBroker,
 };
-use crate::proto::remoting::{response, ExtFields, FieldError, Response};
+use crate::proto::remoting::{ExtFields, FieldError, Response, response};
 
 use super::kv::ORDER_TOPIC_CONFIG;
 use super::registration::{Master, Registered, Registration, RegistrationExtras};
@@ -62,10 +62,8 @@ impl NameServer {
             return refused("crc32 not match".into());
         }
         let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
-        if !has_failover {
-            if let Some(remark) = self.refusal_of_retired(&header.broker_name) {
-                return refused(remark);
-            }
+        if !has_failover && let Some(remark) = self.refusal_of_retired(&header.broker_name) {
+            return refused(remark);
         }
         // Reads all three forms: plain, compressed (whatever the header says) and, before version 37, the bare table.
         let registered = match RegisterBrokerBody::decode(body) {
@@ -129,10 +127,10 @@ impl NameServer {
         if let Some(outranked_by) = outranked_by {
             answer = answer.with(OUTRANKED_BY, outranked_by);
         }
-        if self.settings().return_order_topic_config_to_broker {
-            if let Some(table) = self.kv.namespace(ORDER_TOPIC_CONFIG) {
-                answer.body = body::to_vec(&KvTable { table: table.clone() });
-            }
+        if self.settings().return_order_topic_config_to_broker
+            && let Some(table) = self.kv.namespace(ORDER_TOPIC_CONFIG)
+        {
+            answer.body = body::to_vec(&KvTable { table: table.clone() });
         }
         Ok(answer)
     }
@@ -229,7 +227,7 @@ mod tests {
     use super::*;
     use crate::nameserver::KvConfig;
     use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
-    use crate::proto::remoting::{own_request, request, Command, Head};
+    use crate::proto::remoting::{Command, Head, own_request, request};
     use crate::proto::roster::{KNOWN_NAMES, RETIRED_NAMES};
 
     fn nameserver() -> NameServer {

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{invariant, Canaries, Canary, ConnectionId, LogLimit, Millis};
-use crate::proto::body::unrouted::UnroutedBroker;
+use crate::env::{Canaries, Canary, ConnectionId, LogLimit, Millis, invariant};
 use crate::proto::body::DataVersion;
+use crate::proto::body::unrouted::UnroutedBroker;
 
-use super::brokers::{names_in_cluster, BrokerTable, Member, MASTER_ID};
-use super::departed::Departed;
-use super::registration::{legal_name, RegisterError};
-use super::topics::{Queues, TopicTable, PERM_READ, PERM_WRITE};
-use super::unrouted::Unrouted;
 use super::Effect;
+use super::brokers::{BrokerTable, MASTER_ID, Member, names_in_cluster};
+use super::departed::Departed;
+use super::registration::{RegisterError, legal_name};
+use super::topics::{PERM_READ, PERM_WRITE, Queues, TopicTable};
+use super::unrouted::Unrouted;
 
 /// The routes of one NameServer. `now` is only ever compared with earlier values of itself: pass a clock that does not jump,
 /// or a step of the wall clock expires every broker at once.

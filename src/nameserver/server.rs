@@ -6,14 +6,14 @@ use crate::config::pending::Pending;
 use crate::config::used;
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
-use crate::proto::body::{self, KvTable, TopicList, KV_DIGESTS};
+use crate::proto::body::{self, KV_DIGESTS, KvTable, TopicList};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, AddWritePermOfBrokerResponse, DeleteKvConfig, DeleteTopicInNamesrv, GetBrokerMemberGroup,
     GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetTopicsByCluster, PutKvConfig,
     WipeWritePermOfBroker, WipeWritePermOfBrokerResponse,
 };
-use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Reason, Response};
+use crate::proto::remoting::{ExtFields, FieldError, Head, Reason, Response, own_request, request, response};
 
 use super::kv::KvConfig;
 use super::names::UnsavedNames;
@@ -182,10 +182,10 @@ impl NameServer {
             let remark = format!("No topic route info in name server for the topic: {topic}{FAQ}");
             return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
         };
-        if topic == AUTO_CREATE_TOPIC {
-            if let Err(remark) = self.narrow_template(&mut route) {
-                return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
-            }
+        if topic == AUTO_CREATE_TOPIC
+            && let Err(remark) = self.narrow_template(&mut route)
+        {
+            return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
         }
         route.order_topic_conf = self.key_queues(&topic).map(str::to_owned);
         if side == Side::Outside {
@@ -325,9 +325,5 @@ pub(super) fn json(body: &impl serde::Serialize) -> Response {
 }
 
 fn list_if(enabled: bool, list: impl FnOnce() -> TopicList) -> Response {
-    if enabled {
-        json(&list())
-    } else {
-        Response::error(response::SYSTEM_ERROR, "disable")
-    }
+    if enabled { json(&list()) } else { Response::error(response::SYSTEM_ERROR, "disable") }
 }

@@ -14,7 +14,7 @@ use crate::env::{ConnectionId, Millis};
 use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE};
 use crate::proto::controller::{GroupReport, Overview};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
-use crate::proto::remoting::{request, Head, Language, Response};
+use crate::proto::remoting::{Head, Language, Response, request};
 
 /// How long the controllers may lack a leader before routes count as stale. Longer than an election, during which a
 /// client could switch to the node that has just died.

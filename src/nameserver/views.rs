@@ -6,9 +6,9 @@ use crate::env::Canary;
 use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, BrokerMemberGroup, ClusterInfo, QueueData, TopicList, TopicRouteData};
 
-use super::brokers::{names_in_cluster, Group, MASTER_ID};
-use super::topics::{Queues, PERM_WRITE};
 use super::RouteTable;
+use super::brokers::{Group, MASTER_ID, names_in_cluster};
+use super::topics::{PERM_WRITE, Queues};
 
 /// Unit flag of a topic: it belongs to a unit.
 const UNIT: i32 = 1;

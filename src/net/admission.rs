@@ -3,8 +3,8 @@
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -71,10 +71,11 @@ impl Admission {
         let descriptors = self.env.descriptors();
         let bounds = descriptors.slot_bounds(server);
         let (slot, is_provisional) = descriptors.slots.enter(peer.ip().to_canonical(), bounds);
-        if is_provisional && self.logged.pass((), self.env.clock.monotonic_ms()).is_some() {
-            if let Some(occupancy) = descriptors.slots.occupancy(bounds.of_process, 100) {
-                tracing::warn!("{occupancy}; new connections of others will evict one of these");
-            }
+        if is_provisional
+            && self.logged.pass((), self.env.clock.monotonic_ms()).is_some()
+            && let Some(occupancy) = descriptors.slots.occupancy(bounds.of_process, 100)
+        {
+            tracing::warn!("{occupancy}; new connections of others will evict one of these");
         }
         (slot, is_provisional)
     }

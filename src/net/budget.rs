@@ -145,11 +145,7 @@ impl Budget {
 impl SessionBudget {
     /// Unwritten bytes above which this session takes no more requests.
     pub fn unwritten_max(&self) -> usize {
-        if self.is_short_of_output() {
-            UNWRITTEN_BYTES_MAX_WHEN_SHORT
-        } else {
-            UNWRITTEN_BYTES_MAX
-        }
+        if self.is_short_of_output() { UNWRITTEN_BYTES_MAX_WHEN_SHORT } else { UNWRITTEN_BYTES_MAX }
     }
 
     pub fn is_short_of_output(&self) -> bool {

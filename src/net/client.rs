@@ -2,14 +2,14 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicU64;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use super::listener::next_connection_id;
 use super::session::Session;
 use super::{Budget, BudgetOptions, ConnectionHandle, Output, Service};
-use crate::env::{spawn, Env, Stream};
+use crate::env::{Env, Stream, spawn};
 use crate::proto::remoting::{Head, RawFrame};
 
 /// A service for connections on which the peer sends no requests: they are ignored.

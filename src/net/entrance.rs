@@ -4,14 +4,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use tokio::sync::Semaphore;
 
-use super::tls::{is_about_server_name, Expiry, Port, ServerTls, CLIENT_OF_VERSION_1};
 use super::Prefixed;
+use super::tls::{CLIENT_OF_VERSION_1, Expiry, Port, ServerTls, is_about_server_name};
 use crate::env::{BoxFuture, Env, LogLimit, Pass, Stream};
 use crate::proto::addresses::Addresses;
 use crate::proto::error_texts::is_about_certificate_version;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -11,8 +11,8 @@ use ractor::concurrency::JoinHandle;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::session::{End, Malformed, Session};
-use super::{admission, Budget, BudgetOptions, ConnectionHandle, Service};
-use crate::env::{isolate_connection, spawn, spawn_actor, ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream};
+use super::{Budget, BudgetOptions, ConnectionHandle, Service, admission};
+use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream, isolate_connection, spawn, spawn_actor};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -262,10 +262,8 @@ impl<S: Service> State<S> {
         let threads = self.service.threads().filter(|threads| !threads.is_empty());
         let changes_thread = threads.is_some();
         let serve = async move {
-            if changes_thread {
-                if let Err(error) = session.stream.adopt() {
-                    tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
-                }
+            if changes_thread && let Err(error) = session.stream.adopt() {
+                tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
             }
             let end = enter(session, peer).await;
             tracing::debug!(%peer, %end, "connection ended");

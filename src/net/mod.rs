@@ -24,7 +24,7 @@ pub(crate) mod tls;
 
 pub(crate) use budget::{Budget, BudgetOptions};
 pub(crate) use client::serve_dialed;
-pub use client::{connect, NoRequests};
+pub use client::{NoRequests, connect};
 pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
 pub(crate) use dialer::Dialer;
 pub(crate) use entrance::{Entrance, EntranceError, TlsMode};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::env::{offload, spawn, Changes, Disk, Env, Metadata, Published};
+use crate::env::{Changes, Disk, Env, Metadata, Published, offload, spawn};
 
 /// How often the files are polled. A change is loaded once it has been stable for one period, so that a certificate and
 /// its key are replaced together and a half-written file is not read.

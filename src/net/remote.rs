@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::{FutureExt, Shared};
 
-use super::{connect, NoRequests, OwnedConnection};
+use super::{NoRequests, OwnedConnection, connect};
 use crate::env::{BoxFuture, Env};
 use crate::proto::remoting::Command;
 

@@ -5,8 +5,8 @@
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -17,10 +17,10 @@ use super::budget::{SessionBudget, Stalled, UNWRITTEN_BYTES_MAX};
 use super::calls::Calls;
 use super::connection::Outbound;
 use super::{CallError, ConnectionHandle, Output, Request, Service};
-use crate::env::{isolate_connection, BoxFuture, Clock, Identity, Stream};
+use crate::env::{BoxFuture, Clock, Identity, Stream, isolate_connection};
 use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
-use crate::proto::remoting::{with_lossy_values, Command, Head, HeadError, RawFrame, Serialization};
+use crate::proto::remoting::{Command, Head, HeadError, RawFrame, Serialization, with_lossy_values};
 
 /// The size of one read. With 16 KiB, one client with 64 sends in flight costs 13 % more CPU. With 256 KiB all its
 /// sends arrive at once, and client and server wait for each other in turn.

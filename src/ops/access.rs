@@ -8,11 +8,11 @@ use std::time::Duration;
 use futures::future::select;
 
 use super::routes::Routes;
-use crate::access::{shown, Caller, ChangeError, Denied, Need, Rules, Table};
+use crate::access::{Caller, ChangeError, Denied, Need, Rules, Table, shown};
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::broker::slave_sync::users;
 use crate::actors::security::{AccessControl, Snapshot};
-use crate::actors::state::{store_failure, Lane, Log, Node, Replication};
+use crate::actors::state::{Lane, Log, Node, Replication, store_failure};
 use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::PhysicalOffset;

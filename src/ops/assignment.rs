@@ -5,7 +5,7 @@ use super::only_on_master;
 use super::routes::Routes;
 use crate::actors::state::{Node, Tables};
 use crate::broker::modes::Mode;
-use crate::broker::{assignment, BrokerError, Effect};
+use crate::broker::{BrokerError, Effect, assignment};
 use crate::proto::allocation::readable_queues;
 use crate::proto::body::{MessageModel, MessageQueueAssignment, MessageRequestMode, QueryAssignmentRequestBody};
 use crate::proto::message::names;

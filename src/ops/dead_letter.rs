@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::send::tags_code;
-use crate::actors::state::{store_failure, Log, Node, Tables};
-use crate::broker::send_back::dead_letter;
+use crate::actors::state::{Log, Node, Tables, store_failure};
 use crate::broker::BrokerError;
+use crate::broker::send_back::dead_letter;
 use crate::env::pause_point;
-use crate::proto::message::{encode_record, ids, NewRecord, RecordView};
+use crate::proto::message::{NewRecord, RecordView, encode_record, ids};
 use crate::store::{ConsumeQueue, TagsCode};
 
 /// An encoded dead letter that is still to be appended to `queue`.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::admin::runtime::earliest_store_time;
-use crate::actors::state::{store_failure, Lane, Log};
+use crate::actors::state::{Lane, Log, store_failure};
 use crate::broker::BrokerError;
 use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;

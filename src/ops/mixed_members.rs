@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use crate::actors::state::{Node, Tables};
-use crate::broker::offsets::HandOver;
 use crate::broker::QueueKey;
+use crate::broker::offsets::HandOver;
 use crate::env::Canary;
 
 /// Switches a queue from POP to pull consumption, when a member pulls it or commits in it. The group's POP state for

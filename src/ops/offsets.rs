@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::found_room;
 use super::mixed_members::hand_over_to_puller;
-use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
-use crate::broker::offsets::{check_commit, is_accounted, Admission, Commit, OffsetTable, Reader, Visit, Who};
+use crate::actors::state::{Lane, Log, Node, Tables, store_failure};
+use crate::broker::offsets::{Admission, Commit, OffsetTable, Reader, Visit, Who, check_commit, is_accounted};
 use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};

@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 
 use super::send::tags_code;
 use crate::actors::broker::timed::TimerStatus;
-use crate::actors::state::{store_failure, Log, Node, Tables};
-use crate::broker::send::EntryCode;
-use crate::broker::timer::record::{recall_text, RECALL_BODY, RECALL_TAG, TIMER_QUEUE};
-use crate::broker::timer::DueSecond;
+use crate::actors::state::{Log, Node, Tables, store_failure};
 use crate::broker::BrokerError;
-use crate::env::{pause_point, Millis, Point};
-use crate::proto::message::{encode_record, hash, properties, system, NewRecord, RecallHandle};
+use crate::broker::send::EntryCode;
+use crate::broker::timer::DueSecond;
+use crate::broker::timer::record::{RECALL_BODY, RECALL_TAG, TIMER_QUEUE, recall_text};
+use crate::env::{Millis, Point, pause_point};
+use crate::proto::message::{NewRecord, RecallHandle, encode_record, hash, properties, system};
 use crate::store::AppendBatch;
 
 /// A producer's request to recall a timed message.

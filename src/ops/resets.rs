@@ -10,10 +10,10 @@ use super::admin::offsets::clone_offsets;
 use super::{found_room, offsets, only_on_master};
 use crate::actors::state::{Lane, Log, LongPolls, Node, Tables};
 use crate::broker::lite::refuse_lite_group;
-use crate::broker::offsets::{reset_target, ResetRequest};
+use crate::broker::offsets::{ResetRequest, reset_target};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, Millis, Retry};
+use crate::env::{Millis, Retry, pause_point};
 use crate::proto::message::names;
 use crate::store::Boundary;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use crate::actors::broker::route_lookup::{self, RouteResponse};
-use crate::actors::state::{lock, Node};
+use crate::actors::state::{Node, lock};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::body::TopicRouteData;
@@ -37,11 +37,7 @@ struct Known {
 
 fn fresh_ms(node: &Node, route: &TopicRouteData) -> u64 {
     let lacks_master = || route.broker_datas.iter().any(|broker| !broker.broker_addrs.contains_key(&0));
-    if node.failover.is_some() && lacks_master() {
-        MASTERLESS_FRESH_MS
-    } else {
-        FRESH_MS
-    }
+    if node.failover.is_some() && lacks_master() { MASTERLESS_FRESH_MS } else { FRESH_MS }
 }
 
 impl Routes {
@@ -85,7 +81,7 @@ impl Routes {
         let now = node.now();
         let (last, age_ms) = match lock(&self.known).get_mut(topic).filter(|known| is_usable(&known.route)) {
             Some(known) if now.since(known.queried_at) < fresh_ms(node, &known.route) => {
-                return Ok(Arc::clone(&known.route))
+                return Ok(Arc::clone(&known.route));
             }
             // Mark the old route as fresh, so that other callers use it while this one queries the NameServers.
             Some(known) => (Some(Arc::clone(&known.route)), now.since(std::mem::replace(&mut known.queried_at, now))),

@@ -8,16 +8,16 @@ use futures::future::join_all;
 use super::messages::record_at;
 use super::send::tags_code;
 use crate::access::shown;
-use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
+use crate::actors::state::{Lane, Log, Node, Tables, lock, store_failure};
 use crate::broker::admin::losses::Loss;
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::offsets::is_accounted;
-use crate::broker::send_back::{plan, precheck, Keeps, RetryQueues, SendBackRequest};
+use crate::broker::send_back::{Keeps, RetryQueues, SendBackRequest, plan, precheck};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, spawn, Canary, ConnectionId, Pass, Point};
-use crate::proto::body::misses::{Miss, MissCause};
-use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
+use crate::env::{Canary, ConnectionId, Pass, Point, pause_point, spawn};
 use crate::proto::QueueOffset;
+use crate::proto::body::misses::{Miss, MissCause};
+use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, ids, names, parse, properties};
 use crate::store::{AppendBatch, ConsumeQueue, Presence, Wait};
 
 /// The most refused send-backs that are made up for at once, and the size of their records at which no more are read.

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::actors::broker::rate_exchange;
 use crate::actors::state::{LongPolls, Place, Portion, Tables};
+use crate::broker::QueueKey;
 use crate::broker::groups::GroupView;
 use crate::broker::throttle::Wish;
-use crate::broker::QueueKey;
-use crate::env::{spawn, Canary, Millis};
+use crate::env::{Canary, Millis, spawn};
 
 /// A held request checks this often whether its group's settings, its topic or its broker's role have changed.
 const RECHECK_MS: i64 = 1_000;

@@ -2,8 +2,8 @@
 
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle, TransactionRequest};
 use crate::actors::state::Node;
-use crate::broker::transaction::{Decision, Place};
 use crate::broker::BrokerError;
+use crate::broker::transaction::{Decision, Place};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// A producer's request to commit or roll back a transaction (END_TRANSACTION).

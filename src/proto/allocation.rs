@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::body::{permission, MessageQueue, TopicRouteData};
+use super::body::{MessageQueue, TopicRouteData, permission};
 
 /// The most queues of one broker that are taken from a route. A higher number is the NameServer's error.
 const QUEUES_MAX: i32 = 100_000;

@@ -3,7 +3,7 @@
 //! Text is all that comes from Apache RocketMQ, and from metaq up to 0.4.0, which sends no [`Reason`]. It is also all that
 //! the released variants of `client::Error` can hold. Those releases read our texts in turn, so `compat/error_tests.rs` pins them.
 
-use super::remoting::{response, Reason};
+use super::remoting::{Reason, response};
 use super::{key_pause, key_queues};
 
 // Apache RocketMQ, and metaq up to 0.4.0.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::body::topic::ATTRIBUTE_MESSAGE_TYPE;
-use super::body::{permission, TopicConfig, TopicRouteData};
+use super::body::{TopicConfig, TopicRouteData, permission};
 use crate::maps::CollectMap;
 
 /// The topic attribute that lists the key queues, with a value such as `broker-a:8;broker-b:8`. RocketMQ's brokers

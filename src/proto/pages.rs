@@ -13,14 +13,14 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::body::modes::RequestModes;
 use super::body::reports::Rows;
 use super::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, JsonError,
-    SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, JsonError, SubscriptionGroupWrapper,
+    TopicConfigSerializeWrapper, from_slice, to_vec,
 };
 use super::remoting::requests::{NextPage, TablePage};
 use super::remoting::{Command, FieldError, HeadError};
@@ -182,11 +182,11 @@ where
     let mut page: Vec<(&K, &V)> = Vec::new();
     for (key, value) in table.range::<str, _>((after.map_or(Unbounded, Excluded), Unbounded)) {
         let len = key.borrow().len() + bytes(value);
-        if left == 0 || len > PAGE_BYTES {
-            if let Some((last, _)) = page.last() {
-                let last = (*last).borrow().to_owned();
-                return (page, Some(last));
-            }
+        if (left == 0 || len > PAGE_BYTES)
+            && let Some((last, _)) = page.last()
+        {
+            let last = (*last).borrow().to_owned();
+            return (page, Some(last));
         }
         left = left.saturating_sub(len);
         page.push((key, value));

@@ -6,8 +6,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures::future::{select, Either};
 use futures::FutureExt;
+use futures::future::{Either, select};
 
 use super::front::Front;
 use super::identity::OwnHosts;
@@ -20,8 +20,8 @@ use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
-use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
+use crate::frontend::metrics::{Report, add_broker};
 use crate::proto::controller::Group;
 
 /// A running broker.

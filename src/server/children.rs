@@ -9,15 +9,15 @@ use crate::actors::broker::log_repair::LogRepair;
 use crate::actors::broker::metadata_flusher::{FlusherArguments, MetadataFlusher};
 use crate::actors::broker::pop_journal::{JournalArguments, PopJournal};
 use crate::actors::broker::registration::{Registrar, RegistrarArguments};
-use crate::actors::broker::role::promotion::{PromotionActor, PromotionArguments};
 use crate::actors::broker::role::RoleOwner;
+use crate::actors::broker::role::promotion::{PromotionActor, PromotionArguments};
 use crate::actors::broker::slave_sync::{MetadataSync, MetadataSyncArguments};
 use crate::actors::broker::tier::TierActor;
 use crate::actors::broker::timed::{TimerActor, TimerArguments};
 use crate::actors::broker::transaction_checker::{TransactionArguments, TransactionChecker};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{NotApplied, Saved};
-use crate::env::{spawn_actor, StartError};
+use crate::env::{StartError, spawn_actor};
 use crate::frontend::Backend;
 use crate::store::tier::Follower;
 

@@ -9,10 +9,10 @@ use anyhow::{Context, Result};
 
 use crate::actors::state::lock;
 use crate::env::{BoxFuture, Env, Listener, Stream};
+use crate::frontend::Backend;
 use crate::frontend::grpc::GrpcPort;
 use crate::frontend::remoting::relay::MemberService;
 use crate::frontend::remoting::service::BrokerService;
-use crate::frontend::Backend;
 use crate::net::{ListenerHandle, ListenerOptions, Service, SessionThreads};
 
 /// How long gRPC calls get to finish when a run ends.

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use futures::future::join_all;
 
 use crate::actors::broker::failover_agent::member_file::MemberFile;
@@ -15,7 +15,7 @@ use crate::controller::OTHER_HISTORY;
 use crate::env::{Env, OpenMode};
 use crate::ha::member::record::{Opening, Stage};
 use crate::proto::controller::{Group, Overview};
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 use crate::store::epoch::{EpochFile, Epochs};
 use crate::store::paths;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::broker::modules::{Modules, MODULE_BYTES_MAX};
+use crate::broker::modules::{MODULE_BYTES_MAX, Modules};
 use crate::env::{Disk, OpenMode};
 
 /// Loads every `NAME.wasm` in `folder`; none if `folder` is empty.

@@ -18,7 +18,7 @@ use crate::actors::state::Node;
 use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{spawn, Canary, Env};
+use crate::env::{Canary, Env, spawn};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -8,27 +8,27 @@ use anyhow::{Context, Result};
 use crate::actors::broker::log_repair::repair_at_start;
 use crate::actors::broker::members;
 use crate::actors::state::options::{is_slave, store_options};
-use crate::actors::state::{sent_lately, KnownGroup, Saved, SharedOffsets};
+use crate::actors::state::{KnownGroup, Saved, SharedOffsets, sent_lately};
 use crate::broker::groups::GroupTable;
 use crate::broker::lite::is_lite_parent;
 use crate::broker::locks::QueueLocks;
 use crate::broker::modes::ModeTable;
-use crate::broker::offsets::{lower_to_ends, Lowered};
-use crate::broker::topics::{deduplication_ms, TopicTable};
+use crate::broker::offsets::{Lowered, lower_to_ends};
+use crate::broker::topics::{TopicTable, deduplication_ms};
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Canary, Env};
+use crate::proto::PhysicalOffset;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, TopicConfig, TopicConfigSerializeWrapper,
 };
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
-use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
 use crate::store::epoch::EpochFile;
 use crate::store::recovery::{self, LogOwner};
 use crate::store::tier::Origin;
-use crate::store::{paths, segment_size, Opened};
+use crate::store::{Opened, paths, segment_size};
 
 /// The config files, each with its content.
 pub(super) struct ConfigFiles {

@@ -3,20 +3,20 @@
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
-use super::embedded::{Embedded, SMALL};
 use super::BrokerHandle;
+use super::embedded::{Embedded, SMALL};
 use crate::actors::nameserver::NameServerHandle;
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{catch_panic, real, spawn_actor, BoxFuture, Clock, Listener, Millis, Stream, TaskScope};
-use crate::net::{connect, CallError, ConnectionHandle, ListenerHandle, ListenerOptions, NoRequests, Output, Service};
+use crate::env::{BoxFuture, Clock, Listener, Millis, Stream, TaskScope, catch_panic, real, spawn_actor};
+use crate::net::{CallError, ConnectionHandle, ListenerHandle, ListenerOptions, NoRequests, Output, Service, connect};
 use crate::proto::remoting::{Command, Head, RawFrame};
 
 const LIMIT: Duration = Duration::from_secs(60);

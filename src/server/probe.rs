@@ -1,7 +1,7 @@
 //! Lets the simulator's checkers inspect a broker's POP state, its view of its replica group, and its health checks.
 
-use super::runs::Watched;
 use super::BrokerHandle;
+use super::runs::Watched;
 use crate::broker::PopSnapshot;
 use crate::proto::message::system;
 use std::sync::atomic::Ordering;

@@ -4,15 +4,15 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 
-use super::standby::take_over::{groups_of_standby, StandbyStore, TakeOver, OTHER_BROKERS};
+use super::standby::take_over::{OTHER_BROKERS, StandbyStore, TakeOver, groups_of_standby};
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::controller;
 use crate::controller::Groups;
 use crate::env::{Env, FileLock, Millis, OpenMode};
 use crate::ha::member::record::MemberRecord;
-use crate::store::check::{extent, Extent};
+use crate::store::check::{Extent, extent};
 use crate::store::config_file::sync_names;
 use crate::store::paths;
 
@@ -186,11 +186,7 @@ impl Recovery {
 /// standby.
 pub(super) fn groups_set_aside(env: &Env, data: &Path) -> Groups {
     let from_controller = controller::former_groups(&*env.disk, data, true);
-    if from_controller.iter().next().is_some() {
-        from_controller
-    } else {
-        groups_of_standby(env, data)
-    }
+    if from_controller.iter().next().is_some() { from_controller } else { groups_of_standby(env, data) }
 }
 
 /// The stores that a standby's take-over has moved to `brokers/`, each with its commit log folder. `metaq broker` has

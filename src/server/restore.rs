@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 
 use super::tier::open_objects;
@@ -13,10 +13,10 @@ use crate::broker::tier::RESTORE_PAUSE_MS;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis};
 use crate::ha::member::record::MemberRecord;
+use crate::proto::PhysicalOffset;
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::controller::Recovery;
 use crate::proto::tier::{Change, Name, Object};
-use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
 use crate::store::tier::restore::Restore;
 use crate::store::tier::{Backup, Objects, Origin, TierError};
@@ -173,12 +173,10 @@ impl Backups {
         let mut settings = self.settings.clone();
         // Consume queues hold delivery times, so they have to be built with the group's delay levels.
         GroupSettings::take_from(&backup.tables, &mut settings)?;
-        if takes_over {
-            if let Some(group) = backup.origin().group {
-                let recovery = Recovery { former_groups: vec![group], serves_alone: false, time: None };
-                let founder = MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery);
-                backup.tables.insert(MemberRecord::NAME.to_owned(), founder.print());
-            }
+        if takes_over && let Some(group) = backup.origin().group {
+            let recovery = Recovery { former_groups: vec![group], serves_alone: false, time: None };
+            let founder = MemberRecord::of_founder(env.rng.next_u64() >> 11, recovery);
+            backup.tables.insert(MemberRecord::NAME.to_owned(), founder.print());
         }
         let mut options = store_options(&settings.config, env);
         if self.settings.leaves_segment_size_open() {

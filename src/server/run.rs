@@ -9,7 +9,7 @@ use anyhow::Result;
 use ractor::ActorRef;
 
 use super::children::{Children, TableFiles};
-use super::identity::{ha_port, role_of, OwnHosts};
+use super::identity::{OwnHosts, ha_port, role_of};
 use super::opening::Start;
 use super::replication::{OpenedReplication, RunningReplication};
 use super::{membership, modules, opening, tier};
@@ -18,8 +18,8 @@ use crate::actors::broker::delayed;
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::broker::failover_agent::{AgentHandle, FailoverAgent, Parts};
 use crate::actors::broker::handle::RoleMessage;
-use crate::actors::broker::promotion_record::{resume_role, PromotionRecord};
-use crate::actors::broker::role::{startup, Broker, BrokerArguments};
+use crate::actors::broker::promotion_record::{PromotionRecord, resume_role};
+use crate::actors::broker::role::{Broker, BrokerArguments, startup};
 use crate::actors::failover::Failover;
 use crate::actors::ha::SlaveAuthentication;
 use crate::actors::log_maintenance::{LogMaintenance, MaintenanceArguments};
@@ -27,21 +27,21 @@ use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
 use crate::actors::state::tier::Tier;
 use crate::actors::state::{
-    as_written, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings, Tables,
+    LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings, Tables, as_written,
 };
+use crate::broker::Effect;
 use crate::broker::admin::losses::Loss;
 use crate::broker::groups::GroupTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
-use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
-use crate::env::{offload, spawn_actor, Canary, Env, Published};
-use crate::frontend::neighbours::{self, NeighboursActor};
+use crate::env::{Canary, Env, Published, offload, spawn_actor};
 use crate::frontend::Backend;
+use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::ha::member::record::CleanStop;
-use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::PhysicalOffset;
-use crate::store::{paths, Opened};
+use crate::proto::body::accounts::StoredOffsets;
+use crate::store::{Opened, paths};
 
 /// The configuration that a broker keeps when it reopens its store, and so shares between all its [`Run`]s.
 pub(super) struct Setup {

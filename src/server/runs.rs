@@ -9,7 +9,7 @@ use anyhow::Result;
 use super::front::Front;
 use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
-use crate::actors::state::{lock, Settings};
+use crate::actors::state::{Settings, lock};
 use crate::config::broker::BrokerRole;
 use crate::config::{promises, retirement};
 use crate::env::spawn;
@@ -83,10 +83,10 @@ impl Runs {
         run.agent.hand_over().await;
         run.children.owner.registrar.unregister(DRAIN_LIMIT).await;
         self.front.drain(DRAIN_LIMIT).await;
-        if let Some(tier) = run.backend.log.tier.get() {
-            if run.backend.node.role.takes_writes() {
-                run.backend.tier.back_up_last(tier).await;
-            }
+        if let Some(tier) = run.backend.log.tier.get()
+            && run.backend.node.role.takes_writes()
+        {
+            run.backend.tier.back_up_last(tier).await;
         }
         let file = run.agent.stop().await;
         let is_retired = self.setup.failover.as_ref().and_then(Failover::start_refusal) == Some(StartRefusal::Retired);

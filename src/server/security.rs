@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{anyhow, Result};
-use base64::prelude::{Engine, BASE64_URL_SAFE_NO_PAD};
+use anyhow::{Result, anyhow};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 
 use crate::actors::ha::SlaveAuthentication;
-use crate::actors::security::{ensure_self_signed, with_tls_file, AccessControl, Security, Site};
+use crate::actors::security::{AccessControl, Security, Site, ensure_self_signed, with_tls_file};
 use crate::actors::state::Protection;
 use crate::config::broker::BrokerSettings;
 use crate::config::security::SecurityConfig;

@@ -1,6 +1,6 @@
 //! The settings that a broker starts with, which are also those that `-p` prints. Nothing here writes.
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 
 use crate::actors::failover::GroupSettings;
 use crate::config::broker::{BrokerSettings, InEffect};

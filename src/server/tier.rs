@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{anyhow, bail, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 
 use crate::actors::state::options::store_options;
 use crate::broker::tier::deleted_queues;
@@ -11,8 +11,8 @@ use crate::config::broker::BrokerSettings;
 use crate::config::bucket_url::BucketUrl;
 use crate::env::{Bucket, Env};
 use crate::proto::body::ExpiredQueues;
-use crate::store::tier::{Folder, Follower, Mode, Objects};
 use crate::store::LogWriter;
+use crate::store::tier::{Folder, Follower, Mode, Objects};
 
 fn url_of(settings: &BrokerSettings) -> Result<BucketUrl> {
     BucketUrl::parse(&settings.extra.tiered_store_url).map_err(|why| anyhow!("tieredStoreUrl: {why}"))
@@ -64,7 +64,7 @@ fn open_s3(
     authority: String,
     path: &str,
 ) -> Result<Arc<dyn Bucket>> {
-    use crate::net::s3::{S3Options, Way, S3};
+    use crate::net::s3::{S3, S3Options, Way};
 
     let extra = &settings.extra;
     let bucket_len = if extra.tiered_store_path_style {
@@ -183,14 +183,15 @@ pub(super) async fn open_catalog(
     store.tier.start(mode, settings.extra.tiered_store_cache_bytes);
     follower.follow(&store, is_master)?;
     follower.publish(&store, is_master, mode == Mode::Bucket);
-    if follower.is_empty() && !settings.extra.tiered_store_read_only {
-        if let BucketUrl::Folder(folder) = &url {
-            env.disk
-                .create_dir_all(folder)
-                .with_context(|| format!("tieredStoreUrl: cannot create {}", folder.display()))?;
-            if let Some(parent) = folder.parent() {
-                let _ = env.disk.sync_dir(parent).await;
-            }
+    if follower.is_empty()
+        && !settings.extra.tiered_store_read_only
+        && let BucketUrl::Folder(folder) = &url
+    {
+        env.disk
+            .create_dir_all(folder)
+            .with_context(|| format!("tieredStoreUrl: cannot create {}", folder.display()))?;
+        if let Some(parent) = folder.parent() {
+            let _ = env.disk.sync_dir(parent).await;
         }
     }
     // A queue that is only in the bucket may have lost its length with `queueTable`.

@@ -71,8 +71,8 @@ impl Checkpoint {
             self.master_flushed_offset,
             self.confirm_phy_offset,
         ];
-        for (slot, value) in bytes.chunks_exact_mut(8).zip(fields) {
-            slot.copy_from_slice(&value.to_be_bytes());
+        for (slot, value) in bytes.as_chunks_mut::<8>().0.iter_mut().zip(fields) {
+            *slot = value.to_be_bytes();
         }
         bytes
     }

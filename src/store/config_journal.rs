@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::rewrite::rewrite;
 use super::snapshot::{self, Kind};
-use crate::env::{invariant, Canaries, Canary, Disk, File, OpenMode};
+use crate::env::{Canaries, Canary, Disk, File, OpenMode, invariant};
 
 const KIND: Kind = Kind { magic: *b"metaqCHG", version: 1 };
 

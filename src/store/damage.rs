@@ -13,15 +13,15 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
+use super::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue};
 use super::derive;
 use super::error::StoreError;
 use super::handle::Store;
 use super::recovery::Scanner;
 use crate::env::{Canary, Millis};
+use crate::proto::PhysicalOffset;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordView};
-use crate::proto::PhysicalOffset;
 
 /// The most corrupt records that are tracked at once. Readers skip further ones until some of these are repaired.
 const KNOWN_MAX: usize = 1_024;
@@ -158,10 +158,11 @@ impl Store {
     /// boundary.
     pub fn look_at(&self, at: PhysicalOffset) {
         let segments = self.log.segments();
-        if at.0 >= self.log.min() && at.0 < self.log.end() {
-            if let Ok(None) = Scanner::new(&segments).behind(at.0) {
-                self.report_corruption(at);
-            }
+        if at.0 >= self.log.min()
+            && at.0 < self.log.end()
+            && let Ok(None) = Scanner::new(&segments).behind(at.0)
+        {
+            self.report_corruption(at);
         }
     }
 

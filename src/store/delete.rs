@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use futures::future::join;
 
@@ -13,8 +13,8 @@ use super::handle::Store;
 use super::{paths, trash};
 use crate::env::{BoxFuture, Canary};
 use crate::maps::NameMap;
-use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
+use crate::proto::message::system;
 
 impl Store {
     /// Deletes a topic's consume queues and their files. Its records stay in the log until their segments expire.

@@ -2,10 +2,10 @@
 
 use super::batch::TagsCode;
 use super::consume_queue::QueueEntry;
-use super::index::{key_hashes, KeyHashes};
+use super::index::{KeyHashes, key_hashes};
 use crate::env::Millis;
-use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{DelayLevels, RecordView, hash, properties, sys_flag, system};
 
 /// Whether a record with this sysFlag gets a consume queue entry. Records of the transaction types prepared and
 /// rollback do not, and use no queue offset.

@@ -3,18 +3,18 @@
 //! Consume-queue entries need no dispatcher while the store runs (the writer makes them), so nothing a consumer waits
 //! for depends on its speed. It works in steps of bounded length, for an actor to drive between other work.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::cold::Wait;
 use super::error::StoreError;
 use super::handle::Store;
 use super::index::{HashedRecord, IndexRecord, Progress};
 use super::recovery::Scanner;
-use crate::env::{debug_invariant, BoxFuture, Millis, Threshold};
+use crate::env::{BoxFuture, Millis, Threshold, debug_invariant};
+use crate::proto::PhysicalOffset;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView};
-use crate::proto::PhysicalOffset;
 
 /// Bytes of log read at once.
 const CHUNK: usize = 256 << 10;
@@ -88,11 +88,7 @@ impl Dispatcher {
     }
 
     fn progress(&self) -> Dispatched {
-        if self.behind() == 0 {
-            Dispatched::CaughtUp
-        } else {
-            Dispatched::More
-        }
+        if self.behind() == 0 { Dispatched::CaughtUp } else { Dispatched::More }
     }
 
     /// Indexes the next records from the key hashes that the log writer passed on. Returns `false` if there are none

@@ -18,10 +18,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
-use crate::env::{invariant, Disk};
-use crate::proto::body::HaRuntimeInfo;
-use crate::proto::ha::switch::{Epoch, MasterHandshake, EPOCHS_MAX};
+use crate::env::{Disk, invariant};
 use crate::proto::PhysicalOffset;
+use crate::proto::body::HaRuntimeInfo;
+use crate::proto::ha::switch::{EPOCHS_MAX, Epoch, MasterHandshake};
 
 /// The longest file that is read, in bytes.
 const FILE_LEN_MAX: u64 = 1 << 20;
@@ -235,11 +235,7 @@ impl Lineage {
         let epochs = info.epochs.as_ref().and_then(|text| Epochs::decode(text.as_bytes()).ok()).unwrap_or_default();
         let end = info.ha_client_runtime_info.max_offset.max(info.master_commit_log_max_offset);
         let end = PhysicalOffset(end.max(0) as u64);
-        if info.master {
-            Lineage { epochs, end }
-        } else {
-            epochs.up_to(end)
-        }
+        if info.master { Lineage { epochs, end } } else { epochs.up_to(end) }
     }
 
     /// Where the log ends.

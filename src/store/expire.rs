@@ -4,14 +4,14 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use super::consume_queue::search::first_unexpired;
-use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
+use super::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue};
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
-use super::retention::{local_hour, DiskGuard, Observation, RetentionEffect, Segment};
-use crate::env::{invariant, Canary, Millis};
+use super::retention::{DiskGuard, Observation, RetentionEffect, Segment, local_hour};
+use crate::env::{Canary, Millis, invariant};
+use crate::proto::PhysicalOffset;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::system::is_internal_topic;
-use crate::proto::PhysicalOffset;
 
 impl Store {
     /// Runs one pass of retention: reports the disk usage to `guard`, and carries out its decisions. Call it every 10

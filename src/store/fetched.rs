@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::options::StoreOptions;
 use super::paths;
-use crate::env::{offload, Disk, OpenMode};
+use crate::env::{Disk, OpenMode, offload};
 
 /// The file name of the segment that is being written. It is renamed once it is complete and fsynced.
 const UNFINISHED: &str = "unfinished";

@@ -21,8 +21,8 @@ use super::state::WriteState;
 use super::tier::Tiering;
 use super::{derive, paths};
 use crate::env::{Env, FileLock, Millis};
-use crate::proto::controller::Fitness;
 use crate::proto::PhysicalOffset;
+use crate::proto::controller::Fitness;
 
 /// An open store. Appending is [`super::LogWriter`]'s; everything here may be called from any thread at any time.
 pub struct Store {

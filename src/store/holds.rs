@@ -15,7 +15,7 @@ use super::handle::Store;
 use super::retention::{DeleteReason, DiskGuard, Observation, Segment};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::env::{Canary, Millis, debug_invariant};
 use crate::maps::CollectMap;
 use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC};
 use crate::proto::{PhysicalOffset, QueueOffset};

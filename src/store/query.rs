@@ -7,10 +7,10 @@ use super::error::StoreError;
 use super::handle::Store;
 use super::index::KeyQuery;
 use crate::env::Millis;
+use crate::proto::PhysicalOffset;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed};
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
-use crate::proto::PhysicalOffset;
 
 /// The most bytes of records in one response: a frame, less room for its header. The first record is returned even if
 /// it is longer.

@@ -10,7 +10,7 @@ use super::damage::is_whole;
 use super::error::StoreError;
 use super::handle::Store;
 use super::records::keep_record_of;
-use crate::env::{debug_invariant, Millis};
+use crate::env::{Millis, debug_invariant};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// Entries one read looks at, at least, before it gives up finding a match (`maxFilterMessageSize` of 16,000 bytes).
@@ -390,11 +390,7 @@ impl<'a> Scan<'a> {
     /// Returns `error` only if no record has been read yet. Otherwise the partial result is sent, and the next read
     /// hits the error again.
     fn failed(&self, error: StoreError) -> Result<(), StoreError> {
-        if self.records > 0 {
-            Ok(())
-        } else {
-            Err(error)
-        }
+        if self.records > 0 { Ok(()) } else { Err(error) }
     }
 
     /// Filters one entry, and appends its record if it matches. Returns `false` if the response has no room for it.

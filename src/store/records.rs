@@ -6,9 +6,9 @@ use super::consume_queue::{EntryBlock, QueueEntry};
 use super::error::StoreError;
 use super::handle::Store;
 use crate::env::Millis;
-use crate::proto::message::record::{self, BodyCrc, MAGIC_V1, MAGIC_V2};
-use crate::proto::message::{parse, Parsed};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::{self, BodyCrc, MAGIC_V1, MAGIC_V2};
+use crate::proto::message::{Parsed, parse};
 
 impl Store {
     /// Appends the record that begins at `at` to `out`. Checks that one does: a position from a message id may be

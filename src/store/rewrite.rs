@@ -7,7 +7,7 @@
 use std::io;
 use std::ops::Range;
 
-use crate::env::{Canaries, Canary, File, FOLIO_MAX};
+use crate::env::{Canaries, Canary, FOLIO_MAX, File};
 
 /// Writes the bytes in `range` back unchanged, so that the next fsync stores them. The file must not be mapped.
 ///

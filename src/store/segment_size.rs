@@ -5,14 +5,14 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::config_file::ConfigFile;
 use super::handle::Store;
 use super::options::StoreOptions;
 use super::paths;
-use crate::env::{invariant, Disk};
+use crate::env::{Disk, invariant};
 
 /// RocketMQ's default, and the largest size that is chosen.
 pub(crate) const DEFAULT: u64 = 1 << 30;

@@ -10,8 +10,8 @@
 use bincode::de::read::{Reader, SliceReader};
 use bincode::de::{BorrowDecode, Decoder, DecoderImpl};
 use bincode::serde::BorrowCompat;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// The largest content that is read, in bytes: a table of a million queues with long names.
 pub const CONTENT_LEN_MAX: usize = 256 << 20;

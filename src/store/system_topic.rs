@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{AppendBatch, ConsumeQueue, GroupId, Store, StoreError, TagsCode};
 use crate::env::Millis;
-use crate::proto::message::{encode_record, NewRecord};
+use crate::proto::message::{NewRecord, encode_record};
 
 /// One queue of a system topic, opened for appending.
 pub(crate) struct SystemTopic {

@@ -3,11 +3,11 @@
 use tempfile::TempDir;
 
 use super::checkpoint::Checkpoint;
-use super::recovery::{admit, LogOwner};
+use super::recovery::{LogOwner, admit};
 use super::timer::LogScan;
-use super::{paths, Opened, StoreOptions};
-use crate::env::{real, Millis, OpenMode};
-use crate::proto::message::{encode_record, patch_offsets, NewRecord};
+use super::{Opened, StoreOptions, paths};
+use crate::env::{Millis, OpenMode, real};
+use crate::proto::message::{NewRecord, encode_record, patch_offsets};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 const SEGMENT: u64 = 4096;

@@ -1,7 +1,7 @@
 //! Finding a queue offset by store time.
 
-use super::consume_queue::search::{first_reached, Probe};
 use super::consume_queue::ConsumeQueue;
+use super::consume_queue::search::{Probe, first_reached};
 use super::error::StoreError;
 use super::handle::Store;
 use crate::env::{Canary, Millis};

@@ -5,10 +5,10 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use futures::future::{ready, FutureExt};
+use futures::future::{FutureExt, ready};
 
 use super::consume_queue::ConsumeQueue;
-use crate::env::{offload, BoxFuture, Disk};
+use crate::env::{BoxFuture, Disk, offload};
 
 /// The name prefix of a deleted queue's folder within `consumequeue`. No topic's name has a dot.
 const PREFIX: &str = ".deleted-";

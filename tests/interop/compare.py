@@ -7,8 +7,6 @@ copies. `steady` and `steady3` compare the latencies of all of them at fixed rat
 The set-up `writer` measures the CPU time of metaq's log writer.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

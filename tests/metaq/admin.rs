@@ -1,28 +1,28 @@
 //! Answers to tools, from real tables and a real store.
 
 use metaq::broker::admin::progress::{self, Wanted};
-use metaq::broker::admin::queues::{asked_subscription, entries, EntryQuery};
+use metaq::broker::admin::queues::{EntryQuery, asked_subscription, entries};
 use metaq::broker::admin::runtime::{
-    broker_config, runtime_info, stats_data, Copies, Copy, DelayProgress, RuntimeFacts, TimerFacts,
+    Copies, Copy, DelayProgress, RuntimeFacts, TimerFacts, broker_config, runtime_info, stats_data,
 };
 use metaq::broker::admin::statistics::Statistics;
-use metaq::broker::admin::{clients, offsets, topics, Answer};
+use metaq::broker::admin::{Answer, clients, offsets, topics};
 use metaq::broker::clients::{Clients, Connection, Registration};
 use metaq::broker::offsets::{OffsetTable, PullStep, Who};
 use metaq::broker::topics::{TopicRules, TopicTable};
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{ConnectionId, Millis, Space};
 use metaq::proto::body::{
-    from_slice, ConsumeStats, ConsumerData, DataVersion, KvTable, TopicConfig, TopicConfigSerializeWrapper,
+    ConsumeStats, ConsumerData, DataVersion, KvTable, TopicConfig, TopicConfigSerializeWrapper, from_slice,
 };
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::message::hash::java_hash;
 use metaq::proto::message::system::BootOptions;
-use metaq::proto::remoting::{response, Language};
+use metaq::proto::remoting::{Language, response};
 use metaq::store::FlushMode;
 use serde_json::Value;
 
-use super::store::support::{Running, World, START};
+use super::store::support::{Running, START, World};
 
 const WALL: Millis = Millis(START + 60_000);
 

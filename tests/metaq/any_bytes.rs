@@ -6,8 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use metaq::env::Millis;
 use metaq::proto::filter::fuzzing as expressions;
 use metaq::proto::message::record::{self, BodyCrc, Parsed};
-use metaq::proto::message::{batch, encode_record, fuzzing as messages, patch_offsets, Edit, NewRecord};
-use metaq::proto::{body::fuzzing as bodies, PhysicalOffset, QueueOffset};
+use metaq::proto::message::{Edit, NewRecord, batch, encode_record, fuzzing as messages, patch_offsets};
+use metaq::proto::{PhysicalOffset, QueueOffset, body::fuzzing as bodies};
 use proptest::prelude::*;
 
 use crate::forms::short_or_long;
@@ -67,11 +67,7 @@ fn properties() -> impl Strategy<Value = String> {
     ];
     (prop::collection::vec(segment, 0..8), any::<bool>()).prop_map(|(segments, closed)| {
         let text = segments.join("\u{2}");
-        if closed && !text.is_empty() {
-            text + "\u{2}"
-        } else {
-            text
-        }
+        if closed && !text.is_empty() { text + "\u{2}" } else { text }
     })
 }
 

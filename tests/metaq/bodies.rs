@@ -3,8 +3,8 @@
 use metaq::proto::body::config_files::ConfigFile;
 use metaq::proto::body::register::Nothing;
 use metaq::proto::body::*;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::vectors::{frame_body, store, wire};
 

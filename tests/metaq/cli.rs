@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use tempfile::TempDir;
 
-use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, Process, Server, ANY, SMALL_FILES};
+use crate::support::{ANY, Process, SMALL_FILES, Server, bodies, metaq, run, serve, set_flags, text, under_ulimit};
 
 mod apache;
 mod bench;

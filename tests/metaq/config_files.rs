@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use metaq::store::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
 
-use crate::mem_disk::{now, MemDisk, Op};
+use crate::mem_disk::{MemDisk, Op, now};
 
 const LEN_MAX: u64 = 1000;
 

@@ -1,12 +1,12 @@
 //! `diskSpaceEnoughBytes`. Other tests set it, so that they do not depend on how full the real disk is.
 
+use metaq::Embedded;
 use metaq::client::{Client, Message};
 use metaq::env::Space;
-use metaq::Embedded;
 use tempfile::TempDir;
 
 use crate::store::support::failing_world;
-use crate::support::{eventually, serve, Server, Tools, ANY_DISK_SPACE_VARIABLE};
+use crate::support::{ANY_DISK_SPACE_VARIABLE, Server, Tools, eventually, serve};
 
 #[tokio::test]
 async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() {

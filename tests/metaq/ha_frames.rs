@@ -1,8 +1,8 @@
 //! HA frames against bytes of RocketMQ's own classes (the vectors of the store document).
 
-use metaq::proto::ha::switch::{DataHeader, Epoch, MasterHandshake, SlaveHandshake};
-use metaq::proto::ha::{plain, switch, Decoded, FrameError};
 use metaq::proto::PhysicalOffset;
+use metaq::proto::ha::switch::{DataHeader, Epoch, MasterHandshake, SlaveHandshake};
+use metaq::proto::ha::{Decoded, FrameError, plain, switch};
 
 const END: PhysicalOffset = PhysicalOffset(0x4000_04d7);
 const AT: PhysicalOffset = PhysicalOffset(0x4000_0400);

@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use metaq::env::Millis;
 use metaq::proto::PhysicalOffset;
 use metaq::store::index::{
-    key_hash, IndexGeometry, IndexHeader, IndexLoadReport, IndexOptions, IndexRecord, IndexService, KeyQuery, Progress,
-    HEADER_SIZE,
+    HEADER_SIZE, IndexGeometry, IndexHeader, IndexLoadReport, IndexOptions, IndexRecord, IndexService, KeyQuery,
+    Progress, key_hash,
 };
 
 use crate::index_bytes::PlainIndex;
-use crate::mem_disk::{now, MemDisk, Op};
+use crate::mem_disk::{MemDisk, Op, now};
 
 pub const T0: i64 = 1_700_000_000_000;
 

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use metaq::env::{Disk, File, Millis, OpenMode};
 use metaq::proto::PhysicalOffset;
 use metaq::store::index::{
-    key_hash, IndexFile, IndexGeometry, IndexHeader, IndexLoadReport, IndexOptions, IndexRecord, IndexService,
-    KeyQuery, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE,
+    ENTRY_SIZE, HEADER_SIZE, IndexFile, IndexGeometry, IndexHeader, IndexLoadReport, IndexOptions, IndexRecord,
+    IndexService, KeyQuery, SLOT_SIZE, key_hash,
 };
 use proptest::prelude::*;
 
-use crate::index::{directory, find, index_files, load, options, put, record, small, write, T0};
-use crate::mem_disk::{read_real, vectors, MemDisk};
+use crate::index::{T0, directory, find, index_files, load, options, put, record, small, write};
+use crate::mem_disk::{MemDisk, read_real, vectors};
 
 fn new_file(disk: &MemDisk, name: &str) -> Arc<dyn File> {
     disk.create_dir_all(&directory()).unwrap();

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use metaq::env::Millis;
 use metaq::proto::message::record::{self, BodyCrc, Parsed, RecordError, RecordView};
-use metaq::proto::message::{batch, hash, ids, patch_offsets, properties, sys_flag, Edit, EncodeError, NewRecord};
-use metaq::proto::message::{encode_record, DelayLevels};
+use metaq::proto::message::{DelayLevels, encode_record};
+use metaq::proto::message::{Edit, EncodeError, NewRecord, batch, hash, ids, patch_offsets, properties, sys_flag};
 
 use crate::vectors::{frame_body, store, store_json, wire};
 

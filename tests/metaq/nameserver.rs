@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::{ConnectionId, Millis};
-use metaq::nameserver::{body_checksum, Effect, KvConfig, NameServer, COMPLETE_TOPIC_TABLE};
+use metaq::nameserver::{COMPLETE_TOPIC_TABLE, Effect, KvConfig, NameServer, body_checksum};
 use metaq::proto::body::{
-    from_slice, ClusterInfo, DataVersion, RegisterBrokerBody, TopicConfig, TopicConfigSerializeWrapper, TopicList,
-    TopicRouteData,
+    ClusterInfo, DataVersion, RegisterBrokerBody, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicRouteData,
+    from_slice,
 };
-use metaq::proto::remoting::{frame, request, response, Command, Head, Response};
+use metaq::proto::remoting::{Command, Head, Response, frame, request, response};
 
 use super::vectors;
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use flate2::read::GzDecoder;
 use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse};
-use metaq::proto::remoting::{request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::{bodies, commit_offset, eventually, messages, run, set_flags, Client, Message, Server};
+use crate::support::{Client, Message, Server, bodies, commit_offset, eventually, messages, run, set_flags};
 
 const LEVELS: &str = "1s 60s";
 /// The settings that the fixtures were written with.

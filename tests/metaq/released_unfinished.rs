@@ -1,7 +1,7 @@
 //! The files and fields of store format 8. `tests/released/write_unfinished_store.py` says what the fixture holds.
 
-use crate::released::{unpack, SETTINGS};
-use crate::support::{free_address, run, serve, set_flags, text, Process, Server};
+use crate::released::{SETTINGS, unpack};
+use crate::support::{Process, Server, free_address, run, serve, set_flags, text};
 
 const FIXTURE: &str = "8/unfinished.tar.gz";
 

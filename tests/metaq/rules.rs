@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use metaq::broker::clients::{on_heartbeat, Clients, Connection, HeartbeatTables};
+use metaq::broker::clients::{Clients, Connection, HeartbeatTables, on_heartbeat};
 use metaq::broker::groups::{GroupRules, GroupTable};
 use metaq::broker::offsets::{OffsetTable, PullStep, QueueFacts, Who};
 use metaq::broker::pull::{self, Expressions, PullRequest, PullRules, Read, ReadStatus, Verdict};
 use metaq::broker::role::Role;
-use metaq::broker::send::{stamps, BatchItem, EntryCode, SendRequest, SendRules};
+use metaq::broker::send::{BatchItem, EntryCode, SendRequest, SendRules, stamps};
 use metaq::broker::send_back::{self, SendBackRequest};
 use metaq::broker::topics::{FirstSend, TopicRules, TopicTable};
 use metaq::broker::{BrokerError, ConnectionId, Effect};
@@ -17,9 +17,9 @@ use metaq::proto::filter::Filter;
 use metaq::proto::message::properties::{edited, iterate};
 use metaq::proto::message::record::RecordView;
 use metaq::proto::message::system::BootOptions;
-use metaq::proto::message::{batch, hash, ids, DelayLevels};
+use metaq::proto::message::{DelayLevels, batch, hash, ids};
 use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullHeader, SendHeader};
-use metaq::proto::remoting::{frame, Command, Language};
+use metaq::proto::remoting::{Command, Language, frame};
 
 use crate::message::view;
 use crate::vectors::{store, store_json, wire};

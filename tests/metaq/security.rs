@@ -17,8 +17,8 @@ mod users;
 use std::time::Duration;
 
 use metaq::env::Credentials;
-use metaq::proto::remoting::{request, response, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request, response};
+use serde_json::{Value, json};
 
 use crate::support::{Broker, Client};
 

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use metaq::env::Disk;
-use metaq::proto::message::{self, encode_record, patch_offsets, BodyCrc, DelayLevels, NewRecord, Parsed};
+use metaq::proto::message::{self, BodyCrc, DelayLevels, NewRecord, Parsed, encode_record, patch_offsets};
 use metaq::proto::{PhysicalOffset, QueueOffset};
-use metaq::store::check::{check_store, CheckOptions, CheckReport, Severity};
+use metaq::store::check::{CheckOptions, CheckReport, Severity, check_store};
 use metaq::store::index::IndexGeometry;
 use proptest::prelude::*;
 
 use crate::forms::short_or_long;
-use crate::mem_disk::{read_real, vectors, MemDisk};
+use crate::mem_disk::{MemDisk, read_real, vectors};
 
 const SEGMENT: u64 = 4096;
 const LOG_END: u64 = 4615;
@@ -190,8 +190,10 @@ fn findings_name_file_and_byte() {
     let queue = root().join("consumequeue/TopicTest/0/00000000000000000160");
     assert_eq!(
         findings(&damaged(&queue, 12 + 7, 1)),
-        ["corruption: /store/consumequeue/TopicTest/0/00000000000000000160 byte 12: entry 8 has tags code 2598918, its \
-          record 2598919"]
+        [
+            "corruption: /store/consumequeue/TopicTest/0/00000000000000000160 byte 12: entry 8 has tags code 2598918, its \
+          record 2598919"
+        ]
     );
     let index = root().join("index/20231114221320000");
     assert_eq!(
@@ -235,8 +237,10 @@ fn a_queue_behind_the_log_is_repaired_at_start() {
     disk.put(&queue, &bytes);
     assert_eq!(
         findings(&disk),
-        ["repaired at start: /store/consumequeue/TopicTest/1/00000000000000000000 byte 40: 1 records in the log have no \
-          entry"]
+        [
+            "repaired at start: /store/consumequeue/TopicTest/1/00000000000000000000 byte 40: 1 records in the log have no \
+          entry"
+        ]
     );
     bytes[20..40].fill(0);
     bytes[40..60].copy_from_slice(

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use metaq::proto::remoting::requests::*;
 use metaq::proto::remoting::{
-    frame, fuzzing, request, response, Command, Head, Language, RawFrame, Serialization, Text,
+    Command, Head, Language, RawFrame, Serialization, Text, frame, fuzzing, request, response,
 };
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::vectors;
 

@@ -7,7 +7,7 @@ from .hunt import Hunt, Options
 from .results import Results
 from .runs import FOLDER, built_tests
 
-MANIFEST = '[package]\nname = "sample"\nedition = "2021"\n[workspace]\n'
+MANIFEST = '[package]\nname = "sample"\nedition = "2024"\n[workspace]\n'
 SOURCE = b"""#![allow(unused_parens)]
 pub fn may_append(len: u64, is_master: bool) -> bool {
     if len + 1 > 10 || !is_master {
@@ -32,11 +32,19 @@ pub fn bounded(size: u64) -> u64 {
     size.min(4)
 }
 
+pub fn large(size: Option<u64>) -> u64 {
+    if let Some(size) = size && size != 1 {
+        return size;
+    }
+    0
+}
+
 #[test]
 fn a_full_log_takes_nothing() {
     assert!(may_append(9, true) && !may_append(10, true));
     assert_eq!(steps_to(3), 3);
     assert_eq!(bounded(9), 4);
+    assert_eq!((large(Some(1)), large(Some(2))), (0, 2));
 }
 """
 
@@ -62,7 +70,7 @@ class Scoring(unittest.TestCase):
             "lib.rs bounded: drop min or max `size.min(4)` #2",
         ]
         self.assertEqual([it.name for it in every if it.number not in killed], expected)
-        self.assertEqual(len(killed), 8)
+        self.assertEqual(len(killed), 10)
 
     def test_each_listed_survivor_needs_a_reason_of_a_known_kind(self) -> None:
         self.assertEqual(reasons.parse("# head\r\na\r\nb\r\n  speed: why\r\n"), {"a": "speed: why", "b": "speed: why"})

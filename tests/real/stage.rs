@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use metaq::audit::history::Event;
@@ -357,11 +357,7 @@ impl Stage {
 
 /// Where a machine of a plan is: all clients are in one place.
 fn place(machine: &str) -> &str {
-    if machine.starts_with("broker-") || machine.starts_with("ns-") {
-        machine
-    } else {
-        CLIENTS
-    }
+    if machine.starts_with("broker-") || machine.starts_with("ns-") { machine } else { CLIENTS }
 }
 
 fn micros(us: u64) -> Duration {

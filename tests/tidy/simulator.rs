@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{expand, read_sources, shipped_lines, Source};
+use super::{Source, expand, read_sources, shipped_lines};
 
 /// Each layer with its top-level modules. `sim/src/lib.rs` describes them.
 const LAYERS: [(&str, &str); 7] = [

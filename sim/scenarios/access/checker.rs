@@ -69,10 +69,10 @@ impl Journal {
                 match window.is_granted {
                     false if began_within && !is_refused => return broken(RIGHTS, "the right was revoked before"),
                     false if received.iter().any(is_new) => {
-                        return broken(RIGHTS, "it read a message sent after the revocation")
+                        return broken(RIGHTS, "it read a message sent after the revocation");
                     }
                     true if began_within && is_refused && *request != VIEW => {
-                        return broken(GRANTED, "the right was granted before")
+                        return broken(GRANTED, "the right was granted before");
                     }
                     _ => {}
                 }

@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 
-use super::checker::{Journal, Window, CONFIDENTIAL};
+use super::checker::{CONFIDENTIAL, Journal, Window};
 use super::stranger;
 use super::user::{self, Habit, NAME, SECRET};
 use crate::checkers::Violation;
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::users;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::sometimes;
-use crate::stage::{begin_faults, Stage};
+use crate::stage::{Stage, begin_faults};
 use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::workload::rights::GRANTED;
 use crate::world::{NodeId, Verdict, World};
@@ -30,7 +30,12 @@ pub const REVOCATION: Scenario = Scenario {
     mark: "a promoted slave refused what its master had revoked",
     story: "rights are granted and revoked in five ways while brokers crash; then the slave is promoted and must still refuse",
     draft: |d| {
-        d.lan().nameservers(1..=1).brokers(1..=1).slaves(1..=1).flush(&[FlushDiskType::SyncFlush]).own_clients(&["user"], FAULTS_END - 4);
+        d.lan()
+            .nameservers(1..=1)
+            .brokers(1..=1)
+            .slaves(1..=1)
+            .flush(&[FlushDiskType::SyncFlush])
+            .own_clients(&["user"], FAULTS_END - 4);
         let security = *d.random("tls").pick(&[Security::Users, Security::Tls]);
         d.security(security).set("slaveReadEnable", true);
         d.fault(2..=5, "faults", |d| {

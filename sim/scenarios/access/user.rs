@@ -4,12 +4,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::env::Credentials;
-use metaq::proto::message::{parse, BodyCrc, Parsed};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::message::{BodyCrc, Parsed, parse};
+use metaq::proto::remoting::{Command, request};
 
 use super::checker::{Attempt, Journal};
-use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{Pull, SendMessage};
 use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::world::{NodeId, World};
 

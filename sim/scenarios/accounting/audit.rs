@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ConsumeStats};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::body::{ConsumeStats, from_slice};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::account::{Miss, ONE_POSITION, RECORDED};
 use super::member::Kind;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metaq::env::Point;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::member::{Got, Kind, SentBack};
 use super::model::{Model, QueueId};

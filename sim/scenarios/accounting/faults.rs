@@ -9,10 +9,10 @@ use crate::client::requests::{self, SendMessage};
 use crate::cluster;
 use crate::payload::body_of;
 use crate::plan::BUCKET_HOURS;
-use crate::replicas::log_index::{segments, LogIndex};
+use crate::replicas::log_index::{LogIndex, segments};
 use crate::sometimes;
-use crate::stage::failover::checkers::LIVELY;
 use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::failover::checkers::LIVELY;
 use crate::world::{NodeId, Verdict};
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -8,14 +8,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use metaq::proto::body::{ConsumeType, HeartbeatData, MessageModel};
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command, Language};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, Language, response};
 
 use super::model::{QueueId, TOPIC};
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::client::peer::{number, subscriber};
 use crate::client::requests::{self, Pop, Pull};
-use crate::client::Remote;
 use crate::plan::broker_name;
 use crate::stage::Stage;
 use crate::world::{NodeId, Verdict};

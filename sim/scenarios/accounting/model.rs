@@ -11,7 +11,7 @@ use metaq::proto::remoting::Command;
 use serde_json::Value;
 
 use super::account::{Account, Cause, NO_SKIP};
-use super::member::{offset_in, Got, Kind, Member};
+use super::member::{Got, Kind, Member, offset_in};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::payload::body_of;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 
-use super::operator::{eventually, finding_of, Operator};
+use super::operator::{Operator, eventually, finding_of};
 use super::traffic::{FIFO, PLAIN, READERS};
 use super::{FOLLOWS, WORKS};
 use crate::interruptions::Step;

@@ -14,8 +14,8 @@ mod views;
 use std::future::Future;
 use std::sync::Arc;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 
 use self::operator::Operator;
 use self::trial::Trials;

@@ -4,22 +4,22 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures::channel::oneshot;
 use metaq::env::OpenMode;
 use metaq::proto::controller::Overview;
 use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::Value;
 
-use super::servers::{credentials, master, master_of, Servers};
+use super::servers::{Servers, credentials, master, master_of};
 use super::tap::Tap;
 use super::traffic::{FIFO, PLAIN, READERS};
-use super::{table, WORKS};
+use super::{WORKS, table};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::interruptions::Step;
-use crate::kit::hosts::{Hosts, GROUPS};
+use crate::kit::hosts::{GROUPS, Hosts};
 use crate::plan::broker_name;
 use crate::trace::What;
 use crate::world::{NodeId, Verdict, World};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
-use super::operator::{eventually, finding_of, Operator};
+use super::operator::{Operator, eventually, finding_of};
 use super::servers::master;
 use super::traffic::PLAIN;
 use super::{ONE_TIME_OUT, SAFE_TO_STOP, WORKS};

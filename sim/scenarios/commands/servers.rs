@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use metaq::env::{Credentials, Env};
-use metaq::proto::body::{from_slice, BrokerData, ClusterInfo, TopicRouteData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{BrokerData, ClusterInfo, TopicRouteData, from_slice};
+use metaq::proto::remoting::{Command, request, response};
 
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::kit::hosts::Hosts;
 use crate::well_known::NAMESERVER_PORT;
 use crate::world::NodeId;

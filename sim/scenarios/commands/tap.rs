@@ -3,12 +3,12 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::{ready, Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use metaq::env::{Listener, Net, Stream};
-use metaq::proto::remoting::{frame, own_request, request, Command};
+use metaq::proto::remoting::{Command, frame, own_request, request};
 
 use crate::interruptions::Mishap;
 

@@ -5,13 +5,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
-use metaq::proto::body::permission::{is_readable, is_writable};
+use anyhow::{Result, ensure};
 use metaq::proto::body::TopicRouteData;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::body::permission::{is_readable, is_writable};
+use metaq::proto::message::record::{BodyCrc, iterate};
 
 use super::operator::{eventually, finding_of};
-use super::servers::{master_of, Servers};
+use super::servers::{Servers, master_of};
 use super::{FINISHES, KEYS_STAY, NOT_STRANDED};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pull, SendMessage};

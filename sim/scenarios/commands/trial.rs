@@ -3,16 +3,16 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
-use futures::future::{select, Either};
+use anyhow::{Context, Result, bail, ensure};
 use futures::FutureExt;
+use futures::future::{Either, select};
 use serde_json::Value;
 
-use super::operator::{eventually, finding_of, Operator, Running};
+use super::operator::{Operator, Running, eventually, finding_of};
 use super::servers::master_of;
 use super::tap::Position;
-use super::traffic::{Traffic, FIFO, PLAIN};
-use super::{views, FINISHES, REPORTED, WORKS};
+use super::traffic::{FIFO, PLAIN, Traffic};
+use super::{FINISHES, REPORTED, WORKS, views};
 use crate::checkers::Violation;
 use crate::interruptions::{Case, Mishap, Points};
 use crate::kit::hosts::GROUPS;

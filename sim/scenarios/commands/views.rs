@@ -1,9 +1,9 @@
 //! Reads the state that a command changes, in a form that is the same whichever members are masters.
 
 use anyhow::{Context, Result};
-use metaq::proto::body::{from_slice, BrokerData};
-use metaq::proto::remoting::{own_request, request, Command};
-use serde_json::{json, Value};
+use metaq::proto::body::{BrokerData, from_slice};
+use metaq::proto::remoting::{Command, own_request, request};
+use serde_json::{Value, json};
 
 use super::operator::Operator;
 use super::servers::master;

@@ -5,9 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use futures::FutureExt;
-use metaq::proto::remoting::{request, response, Command};
+use futures::future::join_all;
+use metaq::proto::remoting::{Command, request, response};
 
 use super::caller::Caller;
 use super::drafts::{cluster, kill};
@@ -17,15 +17,14 @@ use crate::faults::{Fault, NetFault};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
+use crate::stage::failover::checkers::TABLES;
 use crate::world::{Verdict, World};
 
 pub const ADMINISTERED: Scenario = Scenario {
     name: "failover_drain_users",
     mark: "a drain was found at the next master",
-    story:
-        "a group is drained or its users change just before the master is killed; the next master has what was promised",
+    story: "a group is drained or its users change just before the master is killed; the next master has what was promised",
     draft: |draft| {
         cluster(draft);
     },

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::env::{Env, Stream};
 
 use crate::kit::pipe;
-use crate::stage::failover::LOOK_EVERY;
 use crate::stage::Stage;
+use crate::stage::failover::LOOK_EVERY;
 use crate::well_known::BROKER_PORT;
 use crate::world::NodeId;
 

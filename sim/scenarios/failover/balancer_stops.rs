@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 use metaq::client::ClientOptions;
 
 use super::balancer::Balancer;

@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, LockBatchResponseBody};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::body::{LockBatchResponseBody, from_slice};
+use metaq::proto::remoting::{Command, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::Retry;
-use crate::client::requests::{self, make_group, SendMessage};
 use crate::client::Remote;
+use crate::client::peer::Retry;
+use crate::client::requests::{self, SendMessage, make_group};
 use crate::kit::transactions::sellers::PRODUCERS;
 use crate::payload::body_of;
 use crate::plan::broker_name;
-use crate::stage::failover::checkers::LIVELY;
-use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
+use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::failover::checkers::LIVELY;
 use crate::world::{NodeId, Verdict};
 
 pub const TOPIC: &str = "ledger";

@@ -3,22 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::proto::body::{ConsumerData, HeartbeatData};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::grpc::{Message, ReceiveMessageRequest};
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::{Command, Language};
 
-use super::caller::{make_topic, send, Caller, GROUP, TOPIC};
+use super::caller::{Caller, GROUP, TOPIC, make_topic, send};
 use super::cut_off::{a_slave, start, with_grpc};
 use super::owed::{ensure, replace};
 use crate::client::requests::{self, Pull};
 use crate::client::sdk::Sdk;
 use crate::kit::calls;
 use crate::net::LinkState;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::generated::BEGUN;

@@ -6,13 +6,13 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select, try_join3, try_join_all, Either};
 use futures::FutureExt;
+use futures::future::{Either, join_all, select, try_join_all, try_join3};
 use metaq::proto::remoting::response;
 
-use super::caller::{make_topic, send, Caller, TOPIC};
+use super::caller::{Caller, TOPIC, make_topic, send};
 use super::drafts::cluster;
-use super::sticky::{Producer, Sdk, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
+use super::sticky::{POLL_EVERY, Producer, RECEIVE_LIMIT, SEND_LIMIT, Sdk};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::draft::Draft;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::try_join;
 use futures::FutureExt;
+use futures::future::try_join;
 use metaq::env::Disk;
 use metaq::store::epoch::EpochFile;
 
@@ -19,14 +19,14 @@ use crate::draft::Draft;
 use crate::faults::{Fault, GroupFault};
 use crate::kit::promises::UNTOUCHED;
 use crate::kit::replication::slaves::make_group;
-use crate::kit::tables::{commit, entries, make_topic, Entries};
+use crate::kit::tables::{Entries, commit, entries, make_topic};
 use crate::plan::{Plan, Send};
 use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::failover::checkers::{Watched, LIVELY};
-use crate::stage::failover::machines::NAMESERVER_DATA;
-use crate::stage::failover::WHOLE_WITHIN;
 use crate::stage::Stage;
+use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::failover::checkers::{LIVELY, Watched};
+use crate::stage::failover::machines::NAMESERVER_DATA;
 use crate::trace::What;
 use crate::well_known::{GROUP, STORE, TOPIC};
 use crate::world::{NodeId, Verdict, World};

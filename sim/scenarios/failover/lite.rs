@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use futures::FutureExt;
-use metaq::proto::remoting::{response, Command};
+use futures::future::join_all;
+use metaq::proto::remoting::{Command, response};
 
 use super::caller::Caller;
 use super::cut_off::SENT_ON_WITHIN;
@@ -31,8 +31,7 @@ pub(crate) const APART: &str = "a blocked lite topic delays no other";
 pub const LITE: Scenario = Scenario {
     name: "lite",
     mark: "a lite topic began a new life",
-    story:
-        "lite topics are sent to, pulled and consumed across elections, power cuts and corrupt runs, and one expires",
+    story: "lite topics are sent to, pulled and consumed across elections, power cuts and corrupt runs, and one expires",
     draft: |draft| {
         cluster(draft).set("mappedFileSizeCommitLog", 16 << 10).set("slaveReadEnable", true);
         draft.set("cleanResourceInterval", 1_000);

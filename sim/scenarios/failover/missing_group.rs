@@ -11,7 +11,7 @@ use super::caller::TOPIC;
 use super::cut_off::start;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;

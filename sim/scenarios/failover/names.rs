@@ -7,13 +7,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::proto::body::route::GetBrokerMemberGroupResponseBody;
 use metaq::proto::controller::Overview;
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::proto::remoting::{Command, own_request, request};
 
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::draft::Draft;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join3;
 use futures::FutureExt;
-use metaq::proto::remoting::{response, Command};
+use futures::future::join3;
+use metaq::proto::remoting::{Command, response};
 
-use super::caller::{commit, is_granted, lock, reset, Caller, GROUP, TOPIC};
+use super::caller::{Caller, GROUP, TOPIC, commit, is_granted, lock, reset};
 use super::drafts::cluster;
 use crate::checkers::Violation;
 use crate::client::requests;
@@ -16,8 +16,8 @@ use crate::net::LinkSettings;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
+use crate::stage::failover::checkers::TABLES;
 use crate::world::{NodeId, Verdict, World};
 
 pub const ORDER: Scenario = Scenario {

@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::body::{from_slice, ConsumeStats, SubscriptionGroupConfig};
+use metaq::proto::body::{ConsumeStats, SubscriptionGroupConfig, from_slice};
 use metaq::proto::grpc::kinds::client_type::PUSH_CONSUMER;
 use metaq::proto::grpc::{HeartbeatRequest, Message, NotifyClientTerminationRequest, Resource};
 use metaq::proto::message::ids;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
-use super::caller::{commit, make_topic, send, Caller, GROUP, TOPIC};
+use super::caller::{Caller, GROUP, TOPIC, commit, make_topic, send};
 use super::cut_off::{a_slave, start, with_grpc, within};
-use super::proxied::{ack, change, Proxied};
-use super::sticky::{Sdk, SEND_LIMIT};
+use super::proxied::{Proxied, ack, change};
+use super::sticky::{SEND_LIMIT, Sdk};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::kit::promises::RENEWED;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
 use futures::FutureExt;
-use metaq::proto::body::{permission, TopicRouteData};
+use futures::future::{Either, select};
+use metaq::proto::body::{TopicRouteData, permission};
 
 use super::balancer::Balancer;
 use super::drafts::{at, cluster, cut, isolate, load};

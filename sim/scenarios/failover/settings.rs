@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::AsyncFlush;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
-use super::caller::{send, Caller, TOPIC};
+use super::caller::{Caller, TOPIC, send};
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
@@ -16,11 +16,11 @@ use crate::draft::Draft;
 use crate::faults::{Fault, GroupFault};
 use crate::payload::body_of;
 use crate::plan::Plan;
-use crate::replicas::log_index::{segments, LogIndex};
+use crate::replicas::log_index::{LogIndex, segments};
 use crate::scenarios::Scenario;
 use crate::sometimes;
-use crate::stage::failover::checkers::TABLES;
 use crate::stage::Stage;
+use crate::stage::failover::checkers::TABLES;
 use crate::world::{NodeId, Verdict, World};
 
 pub const SETTINGS: Scenario = Scenario {

@@ -4,21 +4,21 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use futures::FutureExt;
+use futures::future::join_all;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::proto::remoting::response;
 
 use super::drafts::{at, cluster, load};
 use crate::checkers::Violation;
-use crate::client::requests::SendMessage;
 use crate::client::Remote;
+use crate::client::requests::SendMessage;
 use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::faults::{DiskFault, Fault, Limit};
 use crate::history::{Event, Queue};
 use crate::payload::body_of;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;

@@ -6,12 +6,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, join, select};
 use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, Producer, PullConsumer};
-use metaq::proto::body::{from_slice, ConsumerConnection};
+use metaq::proto::body::{ConsumerConnection, from_slice};
 use metaq::proto::controller::Order;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::drafts::cluster;
 use crate::checkers::Violation;
@@ -20,7 +20,7 @@ use crate::client::{Remote, Routes};
 use crate::draft::Draft;
 use crate::history::{Event, Queue};
 use crate::payload::body_of;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;

@@ -6,8 +6,8 @@ use metaq::proto::body::TopicRouteData;
 use metaq::proto::grpc::code;
 use metaq::proto::remoting::response;
 
-use super::caller::{send, TOPIC};
-use crate::client::{sdk, Routes};
+use super::caller::{TOPIC, send};
+use crate::client::{Routes, sdk};
 use crate::kit::calls;
 use crate::plan::broker_name;
 use crate::stage::Stage;

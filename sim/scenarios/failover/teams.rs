@@ -3,19 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, join_all};
 use futures::FutureExt;
-use metaq::proto::remoting::{request, response, Command};
+use futures::future::{join, join_all};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 
-use super::caller::{make_topic, Caller, TOPIC};
+use super::caller::{Caller, TOPIC, make_topic};
 use super::cut_off::{a_slave, start, with_grpc};
 use super::drafts::{cluster, kill, power_cut};
 use super::owed::ensure;
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::Remote;
 use crate::kit::{calls, changes, users};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -32,8 +32,7 @@ const RECONNECTS: &str = "the clients of a lost host can reconnect within their 
 pub const TEAMS: Scenario = Scenario {
     name: "teams",
     mark: "limits and the record held at the next master",
-    story:
-        "one team floods, leaks connections and creates topics, at the master and through slaves, across an election",
+    story: "one team floods, leaks connections and creates topics, at the master and through slaves, across an election",
     draft: |draft| {
         cluster(draft).security(Security::Users).set("sessionsMax", SESSIONS).set("mappedFileSizeCommitLog", 1 << 20);
     },

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, join_all, select};
 use metaq::proto::body::SubscriptionGroupConfig;
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
 use super::drafts::{cluster, cut, kill};
 use super::owed::ensure;
-use crate::client::requests::{self, Pop, Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{self, Pop, Pull, SendMessage};
 use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;

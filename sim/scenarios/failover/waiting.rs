@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::env::Point;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::message::{properties, sys_flag};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
-use super::caller::{send, Caller, GROUP, TOPIC};
+use super::caller::{Caller, GROUP, TOPIC, send};
 use super::cut_off::start;
 use super::drafts::{at, cluster, isolate, kill, load};
 use crate::checkers::Violation;
 use crate::client::requests::Pull;
 use crate::faults::role::MASTER;
-use crate::kit::transactions::halves::{prepared, Prepared};
+use crate::kit::transactions::halves::{Prepared, prepared};
 use crate::kit::transactions::sellers::PRODUCERS;
 use crate::payload::message_of;
 use crate::plan::Plan;

@@ -10,8 +10,8 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::bounds::Bounds;
 use crate::checkers::{
-    dead_letters, delivered_soon, locks_come_free, members_true, messages_intact, nothing_skipped, offsets_committed,
-    one_lock_holder, ranges_grow, sends_end, stored_in_order, topics_kept, Violation,
+    Violation, dead_letters, delivered_soon, locks_come_free, members_true, messages_intact, nothing_skipped,
+    offsets_committed, one_lock_holder, ranges_grow, sends_end, stored_in_order, topics_kept,
 };
 use crate::client::{ClientError, Consumer, Member};
 use crate::cluster::Cluster;
@@ -64,7 +64,12 @@ pub const MEMBERS: Scenario = Scenario {
             Fault::Process(ProcessFault::Kill { machine, down_us: d.random.below(20_000_000) })
         });
         d.fault(0..=2, "broker", kill);
-        d.aimed_fault(1..=2, "power", &[Moment::Save("consumerOffset".to_owned()), Moment::Save("topics".to_owned())], power_cut);
+        d.aimed_fault(
+            1..=2,
+            "power",
+            &[Moment::Save("consumerOffset".to_owned()), Moment::Save("topics".to_owned())],
+            power_cut,
+        );
         d.set("flushConsumerOffsetInterval", 5_000).set("cleanResourceInterval", 1_000);
     },
     play: |world, plan| members(world, plan).boxed_local(),
@@ -77,7 +82,7 @@ pub const DEAD_LETTERS: Scenario = Scenario {
     story: "SYNC_FLUSH: some messages fail each time, through crashes; they come twice more, then lie among the dead letters",
     draft: |d| {
         d.producers(1..=2, 35..=50, &[100]).faults(0..=2, &["kill", "power_cut"]);
- d.aimed(1..=2, &["kill", "power_cut"], &[Moment::Delivery, Moment::Consumed]);
+        d.aimed(1..=2, &["kill", "power_cut"], &[Moment::Delivery, Moment::Consumed]);
     },
     play: |world, plan| dead(world, plan).boxed_local(),
 };

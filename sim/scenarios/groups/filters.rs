@@ -8,13 +8,13 @@ use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumerBuilder};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::bounds::Bounds;
-use crate::checkers::{filtered, messages_intact, Violation, Wants};
+use crate::checkers::{Violation, Wants, filtered, messages_intact};
 use crate::cluster::Cluster;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::draws::spread;
 use crate::kit::library::converge::until;
-use crate::kit::library::members::{number_of, place_of, SETTLE};
+use crate::kit::library::members::{SETTLE, number_of, place_of};
 use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;

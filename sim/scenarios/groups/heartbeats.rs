@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
-use metaq::proto::body::{from_slice, HeartbeatData, ProducerConnection, ProducerData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{HeartbeatData, ProducerConnection, ProducerData, from_slice};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::{pull_one, subscriber, Peer};
+use crate::client::peer::{Peer, pull_one, subscriber};
 use crate::client::requests::Pull;
-use crate::kit::exact::{choices, DISK_SLACK};
+use crate::kit::exact::{DISK_SLACK, choices};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;

@@ -8,7 +8,7 @@ use futures::FutureExt;
 
 use crate::checkers::Violation;
 use crate::client::peer::Peer;
-use crate::kit::exact::{choices, crashes, Restart};
+use crate::kit::exact::{Restart, choices, crashes};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -20,8 +20,7 @@ use crate::world::{Verdict, World};
 pub const LEASES: Scenario = Scenario {
     name: "lock_leases",
     mark: "a lock was refused just before its lease ended",
-    story:
-        "clients lock, renew, unlock, leave and disconnect while the broker restarts; each lease ends exactly on time",
+    story: "clients lock, renew, unlock, leave and disconnect while the broker restarts; each lease ends exactly on time",
     draft: |d| {
         // As many as there are queues to lock: a leaked entry fills the table.
         d.lan().draw("locksMax", &[GROUPS.len() * QUEUES.len(), 1_000_000]);

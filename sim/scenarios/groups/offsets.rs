@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::proto::remoting::requests::CloneGroupOffset;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::{pull_one, Peer, Pulled};
+use crate::client::peer::{Peer, Pulled, pull_one};
 use crate::client::requests::{self, Pull};
-use crate::kit::exact::{choices, crashes, Restart, DISK_SLACK};
+use crate::kit::exact::{DISK_SLACK, Restart, choices, crashes};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -25,8 +25,7 @@ use crate::world::{Verdict, World};
 pub const COMMITS: Scenario = Scenario {
     name: "offset_commits",
     mark: "a restart had to keep exactly the last commit",
-    story:
-        "members and a tool commit while the broker restarts; only the commits in the last save interval's pulls may be lost",
+    story: "members and a tool commit while the broker restarts; only the commits in the last save interval's pulls may be lost",
     draft: |d| {
         d.lan().draw("flushConsumerOffsetInterval", &[100, 1_000, 5_000]);
         // As many as are used, with the groups' retry queues and two of the broker's own for transactions: a leaked

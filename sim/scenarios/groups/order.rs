@@ -7,17 +7,17 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
-use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
+use crate::checkers::{Violation, keys_in_order, offsets_committed, one_lock_holder};
 use crate::client::Member;
 use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Queue};
-use crate::kit::exact::{crashes, CRASH_POINT};
+use crate::kit::exact::{CRASH_POINT, crashes};
 use crate::kit::library::converge::converge;
 use crate::kit::library::members::{Listening, Member as Participant, Owners};
 use crate::kit::library::producers::{key_of, produce_in_order};
-use crate::kit::replication::slaves::{bring_back, promote_newest, Lost, WORKING};
-use crate::kit::script::{at_step, master_is_lost, Script, MASTER};
+use crate::kit::replication::slaves::{Lost, WORKING, bring_back, promote_newest};
+use crate::kit::script::{MASTER, Script, at_step, master_is_lost};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -31,12 +31,11 @@ use crate::world::{NodeId, Verdict, World};
 pub const FENCED: Scenario = Scenario {
     name: "fenced_owners",
     mark: "a former owner commits after the broker's crash",
-    story:
-        "owners of a queue stand still, lose their connection or their lock, while the broker dies and comes back; what \
+    story: "owners of a queue stand still, lose their connection or their lock, while the broker dies and comes back; what \
             they commit once another one has the queue does not count",
     draft: |d| {
         d.producers(1..=1, 80..=100, &[1]).set("flushConsumerOffsetInterval", 1_000);
- crashes(d, 5, 600);
+        crashes(d, 5, 600);
     },
     play: |world, plan| fenced(world, plan).boxed_local(),
 };
@@ -45,8 +44,7 @@ pub const FENCED: Scenario = Scenario {
 pub const PROMOTED: Scenario = Scenario {
     name: "ordered_promotion",
     mark: "a promoted slave granted a lock",
-    story:
-        "SYNC_MASTER: members consume in order while the master dies, hangs or is cut off from all but its clients, a slave is \
+    story: "SYNC_MASTER: members consume in order while the master dies, hangs or is cut off from all but its clients, a slave is \
             promoted and dies in its turn; no queue has two owners, no message is skipped, messages of one key keep their order",
     draft: |d| {
         d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]);

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join3;
 use futures::FutureExt;
+use futures::future::join3;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::{pull_one, subscriber, Peer, Pulled};
+use crate::client::peer::{Peer, Pulled, pull_one, subscriber};
 use crate::client::requests::{self, Pull};
 use crate::kit::exact::choices;
 use crate::plan::Plan;

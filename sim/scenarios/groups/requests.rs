@@ -23,8 +23,7 @@ use crate::world::{NodeId, Verdict, World};
 pub const REQUESTS: Scenario = Scenario {
     name: "requests",
     mark: "a replier came back after a kill",
-    story:
-        "clients ask and a group replies while brokers and repliers die; each gets its own reply or an error in time",
+    story: "clients ask and a group replies while brokers and repliers die; each gets its own reply or an error in time",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=2).flush(&[SyncFlush, AsyncFlush]);
         d.draw("storeReplyMessageEnable", &[true, false]).faults(0..=3, &["kill", "kill", "crash_loop"]);

@@ -6,10 +6,10 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::client::{requests, Member};
+use crate::client::{Member, requests};
 use crate::cluster::Cluster;
 use crate::history::Queue;
-use crate::kit::exact::{crashes, CRASH_POINT};
+use crate::kit::exact::{CRASH_POINT, crashes};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -23,12 +23,11 @@ use crate::world::{NodeId, Verdict, World};
 pub const LATE: Scenario = Scenario {
     name: "late_commits",
     mark: "a broker died between a reset and its taking up",
-    story:
-        "a tool resets a group while its old member goes on committing, over old and new connections, through crashes of \
+    story: "a tool resets a group while its old member goes on committing, over old and new connections, through crashes of \
             the broker; the group stays where it was reset to, and goes on from there",
     draft: |d| {
         d.producers(1..=1, 80..=100, &[1]).set("flushConsumerOffsetInterval", 1_000);
- crashes(d, 12, 500);
+        crashes(d, 12, 500);
     },
     play: |world, plan| late(world, plan).boxed_local(),
 };

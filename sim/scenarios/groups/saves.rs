@@ -11,9 +11,9 @@ use metaq::proto::remoting::response;
 use super::offsets::reset;
 use crate::checkers::Violation;
 use crate::client::peer::Peer;
-use crate::client::requests::{send_back, SendMessage};
+use crate::client::requests::{SendMessage, send_back};
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
-use crate::kit::exact::{at_step, choices, CRASH_POINT};
+use crate::kit::exact::{CRASH_POINT, at_step, choices};
 use crate::payload::body_of;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -63,8 +63,7 @@ pub const AHEAD: Scenario = Scenario {
 pub const RETRIES: Scenario = Scenario {
     name: "retries_power_cut",
     mark: "a restart kept a commit past a failed message",
-    story:
-        "ASYNC_FLUSH: the power goes right after a failed message is sent back and committed; its copy is in the log",
+    story: "ASYNC_FLUSH: the power goes right after a failed message is sent back and committed; its copy is in the log",
     draft: |d| {
         d.lan().flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000);
         for nth in 1..=ROUNDS {

@@ -1,7 +1,7 @@
 //! Counts the fsyncs of operations that store many messages or offsets.
 
 use std::collections::BTreeSet;
-use std::future::{ready, Future};
+use std::future::{Future, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use metaq::env::Point;
 use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
 use metaq::proto::message::names::{dlq_topic, retry_topic};
 use metaq::proto::message::properties::{REAL_TOPIC, SHARDING_KEY};
-use metaq::proto::remoting::{response, Command, Language};
+use metaq::proto::remoting::{Command, Language, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::{pull_one, subscriber, Peer};
+use crate::client::peer::{Peer, pull_one, subscriber};
 use crate::client::requests::{self, Pop, SendMessage};
 use crate::faults::{Fault, PointFault};
 use crate::history::Message;
@@ -32,8 +32,7 @@ use crate::world::{NodeId, Verdict, World};
 pub const SHARED: Scenario = Scenario {
     name: "shared_fsyncs",
     mark: "many messages shared an fsync",
-    story:
-        "commands, the broker and the library store many copies or offsets on a slow disk, in order and with few fsyncs",
+    story: "commands, the broker and the library store many copies or offsets on a slow disk, in order and with few fsyncs",
     draft: |d| {
         d.lan().usual().flush(&[SyncFlush]).set("syncFlushTimeout", 1_000).set("flushConsumerOffsetInterval", 600_000);
     },

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
 
 use crate::bounds::Bounds;
@@ -26,8 +26,7 @@ use crate::world::{Verdict, World};
 pub const FAILOVER: Scenario = Scenario {
     name: "client_failover",
     mark: "a send was retried at the other broker",
-    story:
-        "one of two brokers dies, hangs or is cut off; no send fails, the broker is avoided, and it is used again later",
+    story: "one of two brokers dies, hangs or is cut off; no send fails, the broker is avoided, and it is used again later",
     draft: |d| {
         let machine = "broker-0".to_owned();
         let us = AWAY.as_micros() as u64;

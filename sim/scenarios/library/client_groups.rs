@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, join, select};
 use metaq::client::Client;
 
 use crate::checkers::Violation;
@@ -13,7 +13,7 @@ use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::kit::draws::spread;
 use crate::kit::library::converge::converge;
-use crate::kit::library::members::{commits_are_consumed, long_call_of, Listening, Member, Owners, LISTENER_FAILS};
+use crate::kit::library::members::{LISTENER_FAILS, Listening, Member, Owners, commits_are_consumed, long_call_of};
 use crate::kit::library::producers::{produce, produce_gathered};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -36,8 +36,7 @@ pub const STORM: Scenario = Scenario {
 pub const ORDERED: Scenario = Scenario {
     name: "client_ordered",
     mark: "a queue was consumed by several members in turn",
-    story:
-        "members consume in order while they and the broker come and go; no queue has two owners, no message is skipped",
+    story: "members consume in order while they and the broker come and go; no queue has two owners, no message is skipped",
     draft: |d| {
         troubles(d);
         let long_calls = [Moment::Step(long_call_of(MEMBERS[0]))];
@@ -74,8 +73,7 @@ pub const RETRIES: Scenario = Scenario {
 pub const SCHEDULED: Scenario = Scenario {
     name: "client_scheduled",
     mark: "a queue was consumed by several members in turn",
-    story:
-        "members pull each queue when it suits them, while they and the broker come and go; all is consumed, no more committed",
+    story: "members pull each queue when it suits them, while they and the broker come and go; all is consumed, no more committed",
     draft: troubles,
     play: |world, plan| storm(world, plan, Listening::Scheduled).boxed_local(),
 };

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
-use futures::FutureExt;
 use metaq::client::{Action, Allocation, Client, ConsumeFrom, Error, MessageQueue, NextPull, OrderlyAction, Received};
 
-use crate::checkers::{everything_consumed, Violation};
+use crate::checkers::{Violation, everything_consumed};
 use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
-use crate::kit::exact::{at_step, DISK_SLACK};
+use crate::kit::exact::{DISK_SLACK, at_step};
 use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::kit::library::members::{consumed, judge_group};
 use crate::plan::Plan;
@@ -30,8 +30,7 @@ use crate::world::{NodeId, Verdict, World};
 pub const HANDOVER: Scenario = Scenario {
     name: "client_handover",
     mark: "a member that had consumed under load left gracefully",
-    story:
-        "members join, leave and die one at a time, a broker crashes, a tool resets; queues change hands promptly, and \
+    story: "members join, leave and die one at a time, a broker crashes, a tool resets; queues change hands promptly, and \
             only what was not committed comes again",
     draft: |d| {
         d.lan().brokers(1..=2).draw("flushConsumerOffsetInterval", &[1_000, 5_000]);

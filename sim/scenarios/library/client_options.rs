@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join_all;
-use futures::FutureExt;
 use metaq::client::{Action, Client, ConsumeFrom, PushConsumer, PushConsumerBuilder};
 use metaq::env::Millis;
 

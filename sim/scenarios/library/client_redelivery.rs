@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::pending;
 use futures::FutureExt;
+use futures::future::pending;
 use metaq::client::{Action, Client, ConsumeFrom, Error, OrderlyAction, Received};
 use metaq::proto::body::SubscriptionGroupConfig;
 
 use crate::checkers::Violation;
+use crate::client::Member;
 use crate::client::peer::pull_one;
 use crate::client::requests::Pull;
-use crate::client::Member;
 use crate::cluster::Cluster;
 use crate::kit::exact::DISK_SLACK;
 use crate::kit::library::converge::admin_at;

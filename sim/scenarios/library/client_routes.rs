@@ -8,7 +8,7 @@ use metaq::client::{Client, Message};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use crate::bounds::Bounds;
-use crate::checkers::{everything_consumed, Violation};
+use crate::checkers::{Violation, everything_consumed};
 use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
@@ -29,8 +29,7 @@ use crate::world::{Verdict, World};
 pub const GROWS: Scenario = Scenario {
     name: "topic_grows",
     mark: "a promoted slave stored a message in a new queue",
-    story:
-        "SYNC_MASTER: a topic gets more queues under load, then a slave takes over; the new queues stay and are used, \
+    story: "SYNC_MASTER: a topic gets more queues under load, then a slave takes over; the new queues stay and are used, \
             and the group gets everything",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");

@@ -67,11 +67,7 @@ impl Calls {
         let pause = {
             let mut random = random.lock().expect("no holder panics");
             // Some calls outlive the seek that makes them void, and the next commit.
-            if random.chance(100) {
-                random.below(12_000)
-            } else {
-                random.below(300)
-            }
+            if random.chance(100) { random.below(12_000) } else { random.below(300) }
         };
         world.sleep(Duration::from_millis(pause)).await;
         if let Some(calls) = self.0.lock().expect("no holder panics").get_mut(&*message.queue) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use crate::checkers::Violation;
 use crate::client::requests;
@@ -13,7 +13,7 @@ use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::exact::at_step;
 use crate::kit::library::converge::{admin_at, are_committed, converge, queues, send, until};
-use crate::kit::library::members::{Listening, Member, LISTENER_FAILS};
+use crate::kit::library::members::{LISTENER_FAILS, Listening, Member};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::stage::begin_faults;

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::pending;
 use futures::FutureExt;
+use futures::future::pending;
 use metaq::client::{Client, ConsumeFrom, OrderlyAction};
 use metaq::proto::body::SubscriptionGroupConfig;
 
@@ -12,7 +12,7 @@ use crate::checkers::Violation;
 use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault, ProcessFault};
-use crate::kit::exact::{at_step, DISK_SLACK};
+use crate::kit::exact::{DISK_SLACK, at_step};
 use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::kit::library::members::{Listening, Member};
 use crate::plan::Plan;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::checkers::{delivered_soon, Violation};
+use crate::checkers::{Violation, delivered_soon};
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::kit::library::converge::converge;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::bounds::Bounds;
-use crate::checkers::{routes_sound, routes_true, Violation};
+use crate::checkers::{Violation, routes_sound, routes_true};
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::net::LinkState;
 use crate::plan::Plan;
-use crate::routes::{routes_are_true, STAYS};
+use crate::routes::{STAYS, routes_are_true};
 use crate::scenarios::Scenario;
 use crate::world::{NodeId, Verdict, World};
 
@@ -19,8 +19,7 @@ use crate::world::{NodeId, Verdict, World};
 pub const GOODBYES: Scenario = Scenario {
     name: "late_goodbyes",
     mark: "a late goodbye was left out",
-    story:
-        "a broker's goodbye comes after it is back, or its connection ends unheard; its route stays while it registers",
+    story: "a broker's goodbye comes after it is back, or its connection ends unheard; its route stays while it registers",
     draft: |d| {
         d.nameservers(1..=2);
     },

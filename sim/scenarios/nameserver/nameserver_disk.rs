@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select, FutureExt};
-use metaq::proto::remoting::{request, response, Command};
+use futures::future::{FutureExt, join_all, select};
+use metaq::proto::remoting::{Command, request, response};
 
-use crate::checkers::{linearizable, Violation};
-use crate::client::{requests, Remote};
+use crate::checkers::{Violation, linearizable};
+use crate::client::{Remote, requests};
 use crate::cluster::Cluster;
 use crate::faults::{self, Calls, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::Event;
@@ -31,7 +31,10 @@ pub const KV_CONFIG: Scenario = Scenario {
         d.aimed_fault(3..=5, "at a save", &[Moment::Save("kvConfig".to_owned()), Moment::OtherSync], trouble);
         d.each_fault(|timed| {
             timed.at_us = random.below(OPERATIONS * PAUSE_US_MAX / 2);
-            timed.after.iter_mut().for_each(|trigger| (trigger.delay_us, trigger.within_us) = (trigger.delay_us % 5_000, 0));
+            timed
+                .after
+                .iter_mut()
+                .for_each(|trigger| (trigger.delay_us, trigger.within_us) = (trigger.delay_us % 5_000, 0));
         });
     },
     play: |world, plan| play(world, plan).boxed_local(),

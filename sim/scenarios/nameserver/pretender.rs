@@ -1,9 +1,9 @@
 //! A broker process that exists only as what it tells a NameServer, so it can also say things late and out of order.
 
-use metaq::nameserver::{body_checksum, COMPLETE_TOPIC_TABLE};
+use metaq::nameserver::{COMPLETE_TOPIC_TABLE, body_checksum};
 use metaq::proto::body::{DataVersion, QueueData, RegisterBrokerBody, TopicConfig, TopicConfigSerializeWrapper};
 use metaq::proto::remoting::requests::RegisterBroker;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::route_model::{Name, Registration};
 use crate::random::Stream;

@@ -4,19 +4,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, FutureExt};
+use futures::future::{FutureExt, join};
 use metaq::nameserver::ORDER_TOPIC_CONFIG;
-use metaq::proto::body::{from_slice, to_vec, DataVersion, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper};
+use metaq::proto::body::{DataVersion, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper, from_slice, to_vec};
 use metaq::proto::message::system::{AUTO_CREATE_TOPIC, SELF_TEST_TOPIC};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::response::{SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
-use super::whole_routes::{routes_match, Told};
+use super::whole_routes::{Told, routes_match};
 use crate::bounds::TCP_TIMEOUT;
 use crate::checkers::Violation;
-use crate::client::requests::{self, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{self, SendMessage};
 use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::payload::body_of;

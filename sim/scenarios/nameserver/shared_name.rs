@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::client::Client;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;

@@ -10,11 +10,11 @@ use crate::cluster::Cluster;
 use crate::faults::{self, Fault, NetFault};
 use crate::judge::judge;
 use crate::plan::Plan;
-use crate::routes::{watch_routes, STAYS};
+use crate::routes::{STAYS, watch_routes};
 use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::trace::What;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{Verdict, World};
 
 /// A NameServer keeps a silent broker for this long.

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metaq::config::broker::BrokerConfig;
-use metaq::proto::body::{from_slice, BrokerData, QueueData, TopicConfig, TopicRouteData};
+use metaq::proto::body::{BrokerData, QueueData, TopicConfig, TopicRouteData, from_slice};
 use metaq::proto::message::system::AUTO_CREATE_TOPIC;
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::cluster::Cluster;
 use crate::well_known::BROKER_PORT;
 use crate::world::Verdict;

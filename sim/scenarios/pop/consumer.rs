@@ -4,14 +4,14 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, from_slice};
 use metaq::proto::message::record::{self, BodyCrc};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 
 use crate::checkers::Violation;
-use crate::client::requests::{self, Pop};
 use crate::client::Remote;
+use crate::client::requests::{self, Pop};
 use crate::history::{Event, Message, Queue};
 use crate::payload::message_of;
 use crate::plan::broker_name;

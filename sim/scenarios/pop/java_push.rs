@@ -12,7 +12,7 @@ use crate::checkers::Violation;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Message;
 use crate::kit::script::at_step;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::pop::checkers::OWN_LIMIT;
@@ -22,8 +22,7 @@ use crate::world::{Verdict, World};
 pub const JAVA_PUSH: Scenario = Scenario {
     name: "pop_java_push",
     mark: "a message failed at its client's own limit",
-    story:
-        "Java's push consumer, with or without a retry limit of its own, always fails old messages while its broker \
+    story: "Java's push consumer, with or without a retry limit of its own, always fails old messages while its broker \
             is killed; each of them becomes a dead letter",
     draft: |d| {
         let down_us = d.lan().usual().random("restart").below(1_000_000);

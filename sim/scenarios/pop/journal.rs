@@ -4,18 +4,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join3;
 use futures::FutureExt;
+use futures::future::join3;
 
 use super::consumer::Ask;
-use super::group::{gets, slaves_follow, PopGroup};
-use super::rules::{stall, IMPATIENT, NEXT_SYNC};
+use super::group::{PopGroup, gets, slaves_follow};
+use super::rules::{IMPATIENT, NEXT_SYNC, stall};
 use crate::checkers::Violation;
 use crate::faults::{DataFault, DiskFault, Fault, ProcessFault};
 use crate::kit::replication::calm::configure;
 use crate::kit::replication::slaves::{in_sync, started};
-use crate::kit::script::{at_step, kill, power_cut, MASTER};
-use crate::plan::{broker_name, Plan};
+use crate::kit::script::{MASTER, at_step, kill, power_cut};
+use crate::plan::{Plan, broker_name};
 use crate::replicas::log_index::segments;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -86,7 +86,9 @@ pub const RETENTION: Scenario = Scenario {
                 let fault = Fault::Process(ProcessFault::TornLog { machine, down_us: random.below(500_000) });
                 d.push(armed_us, after(Moment::LogWrite, random.below(20)), fault);
             }
-            1 => at_step(d, EXPIRED, 1, 0, Fault::Disk(DiskFault::DiskFull { machine, free_kib: 0, for_us: 3_000_000 })),
+            1 => {
+                at_step(d, EXPIRED, 1, 0, Fault::Disk(DiskFault::DiskFull { machine, free_kib: 0, for_us: 3_000_000 }))
+            }
             _ => {}
         }
         if let Some(machine) = d.plan().roster().slaves.pop() {

@@ -3,30 +3,29 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::request;
 use serde_json::Value;
 
 use super::consumer::Ask;
-use super::group::{PopGroup, CONSUMERS, NO_POISON};
+use super::group::{CONSUMERS, NO_POISON, PopGroup};
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, FramesOf, ProcessFault, WireFault};
-use crate::kit::replication::slaves::{started, WORKING};
-use crate::kit::script::{master_is_lost, MASTER};
+use crate::kit::replication::slaves::{WORKING, started};
+use crate::kit::script::{MASTER, master_is_lost};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::triggers::{self, Moment, Trigger};
-use crate::workload::pop::seen::Terms;
 use crate::workload::Workload;
+use crate::workload::pop::seen::Terms;
 use crate::world::{Verdict, World};
 
 pub const CALM: Scenario = Scenario {
     name: "pop_calm",
     mark: "a POP message came again",
-    story:
-        "consumers acknowledge, forget, fail and renew messages, also late or thrice; each comes exactly when it is due",
+    story: "consumers acknowledge, forget, fail and renew messages, also late or thrice; each comes exactly when it is due",
     draft: |d| {
         d.lan().flush(&[SyncFlush, AsyncFlush]).producers(1..=1, 50..=60, &[100, 200]).sizes(8..=100);
         d.draw("mappedFileSizeCommitLog", &[16 << 10, 32 << 10]);
@@ -54,8 +53,7 @@ pub const CRASHES: Scenario = Scenario {
 pub const DEAD_LETTERS: Scenario = Scenario {
     name: "pop_dead_letters",
     mark: "a crash took the dead letter of a POP message",
-    story:
-        "the power goes between the ack of a hopeless message and its dead letter; each ends as exactly one dead letter",
+    story: "the power goes between the ack of a hopeless message and its dead letter; each ends as exactly one dead letter",
     draft: |d| {
         d.lan().usual().producers(1..=1, 24..=30, &[400]).sizes(8..=100);
         let mut random = d.random("cuts");
@@ -80,8 +78,7 @@ pub const DEAD_LETTERS: Scenario = Scenario {
 pub const SWARM: Scenario = Scenario {
     name: "pop_swarm",
     mark: "a POP message came again",
-    story:
-        "any faults at once under POP load, then the master is lost and its slave promoted; what was replicated holds",
+    story: "any faults at once under POP load, then the master is lost and its slave promoted; what was replicated holds",
     draft: |d| {
         d.slaves(1..=1).draw("brokerRole", &["SYNC_MASTER", "SYNC_MASTER", "ASYNC_MASTER"]);
         d.producers(1..=1, 60..=80, &[400]).swarm_around(&CONSUMERS, 0).fault(1..=2, "frames", frames);

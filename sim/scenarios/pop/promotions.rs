@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 
 use super::consumer::{Ask, Consumer};
-use super::group::{expect, gets, slaves_follow, PopGroup};
+use super::group::{PopGroup, expect, gets, slaves_follow};
 use crate::bounds::Bounds;
 use crate::client::requests;
 use crate::faults::{ClockFault, Fault, NetFault};
 use crate::history::Event;
-use crate::kit::script::{at_step, crash, cut_from_master, hold_log, stop, MASTER};
+use crate::kit::script::{MASTER, at_step, crash, cut_from_master, hold_log, stop};
 use crate::kit::tables::make_topic;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
@@ -39,8 +39,7 @@ pub const OLD_HANDLE: Scenario = Scenario {
 pub const RESET: Scenario = Scenario {
     name: "pop_reset",
     mark: "a slave was promoted right after a POP group had begun anew",
-    story:
-        "SYNC_MASTER: with leases out, the group is reset or its topic made anew, and a slave with stale offsets is \
+    story: "SYNC_MASTER: with leases out, the group is reset or its topic made anew, and a slave with stale offsets is \
             promoted; the group goes on at the new start",
     draft: |d| {
         let mut random = d.lan().usual().slaves(1..=1).set("brokerRole", "SYNC_MASTER").random("crash");

@@ -9,18 +9,18 @@ use futures::FutureExt;
 use metaq::client::grpc::Channel;
 use metaq::proto::grpc::kinds::client_type::PUSH_CONSUMER;
 use metaq::proto::grpc::{
-    code, ChangeInvisibleDurationRequest, HeartbeatRequest, MessageQueue, NotifyClientTerminationRequest,
-    ReceiveMessageRequest, Resource, Status, Time,
+    ChangeInvisibleDurationRequest, HeartbeatRequest, MessageQueue, NotifyClientTerminationRequest,
+    ReceiveMessageRequest, Resource, Status, Time, code,
 };
 
 use super::consumer::Ask;
-use super::group::{expect, gets, PopGroup, CONSUMERS};
+use super::group::{CONSUMERS, PopGroup, expect, gets};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault};
 use crate::kit::promises::RENEWED;
 use crate::kit::script::at_step;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::Stage;

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::proto::remoting::request;
 
 use super::consumer::{Ask, CALL_TIMEOUT};
-use super::group::{expect, gets, PopGroup};
+use super::group::{PopGroup, expect, gets};
 use crate::faults::{Calls, DiskFault, Fault, FramesOf, Limit, ProcessFault, WireFault};
 use crate::kit::replication::calm::configure;
-use crate::kit::script::{at_step, power_cut, Script};
-use crate::plan::{broker_name, Plan};
+use crate::kit::script::{Script, at_step, power_cut};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::workload::pop::seen::Terms;
@@ -21,8 +21,7 @@ use crate::world::{Verdict, World};
 pub const RULES: Scenario = Scenario {
     name: "pop_rules",
     mark: "a receive was cancelled after its lease",
-    story:
-        "an ack meets its deadline, a change loses its response, a receive is cancelled during its fsync, a batch is \
+    story: "an ack meets its deadline, a change loses its response, a receive is cancelled during its fsync, a batch is \
             acknowledged in part before a restart, and popOpenMax is reached",
     draft: |d| {
         let mut random = d.lan().usual().random("restart");

@@ -6,18 +6,18 @@ use super::{AFTER_LOSS, JUDGED};
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
 use crate::faults::{
-    bucket_kinds, kinds, outage, ClockFault, DiskFate, DiskFault, End, Fault, Harm, NetFault, ProcessFault, SiteFault,
+    ClockFault, DiskFate, DiskFault, End, Fault, Harm, NetFault, ProcessFault, SiteFault, bucket_kinds, kinds, outage,
 };
 use crate::kit::presets::MODELLED;
-use crate::plan::{Consumes, Sends, Tiering, Via, Work, MIN_IN_SYNC};
+use crate::plan::{Consumes, MIN_IN_SYNC, Sends, Tiering, Via, Work};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::standby::{ROUND_TRIPS_MS, STANDBY};
 use crate::triggers::Moment;
 use crate::well_known::GROUP;
-use crate::workload::generated::{focus_of, Choice, Setting};
 use crate::workload::CHANGED;
+use crate::workload::generated::{Choice, Setting, focus_of};
 
 pub const PRODUCTION: Scenario =
     Scenario::new("production", "any layout, security, workloads and faults; some faults never heal", |d| {

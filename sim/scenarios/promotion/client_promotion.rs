@@ -7,12 +7,12 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use crate::bounds::Bounds;
-use crate::checkers::{works_again, Violation};
+use crate::checkers::{Violation, works_again};
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::kit::library::producers::produce;
-use crate::kit::replication::slaves::{promote_newest, WORKING};
-use crate::kit::script::{at_step, kill, Script, MASTER};
+use crate::kit::replication::slaves::{WORKING, promote_newest};
+use crate::kit::script::{MASTER, Script, at_step, kill};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
 use crate::scenarios::Scenario;

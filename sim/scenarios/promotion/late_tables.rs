@@ -9,7 +9,7 @@ use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
 use crate::kit::replication::calm::{self, send_some};
 use crate::kit::replication::slaves::{in_sync, promote_newest, tables};
-use crate::kit::script::{at_step, stop, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, stop};
 use crate::kit::tables::{commit, make_topic};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -20,8 +20,7 @@ use crate::world::{Verdict, World};
 pub const LATE_TABLES: Scenario = Scenario {
     name: "promotion_late_tables",
     mark: "the old master's tables were on their way during a promotion",
-    story:
-        "the master's tables change behind a clogged link, and the slave is promoted; what arrives late changes nothing",
+    story: "the master's tables change behind a clogged link, and the slave is promoted; what arrives late changes nothing",
     draft: |d| {
         let for_us = d.lan().slaves(1..=1).random("clog").between(2_000_000, 6_000_000);
         let to = d.plan().roster().slaves.remove(0);

@@ -11,23 +11,23 @@ use metaq::proto::remoting::response;
 
 use crate::bounds::Bounds;
 use crate::checkers::{
-    acknowledged_kept, delayed_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
-    transactions_as_decided, Promises, Violation,
+    Promises, Violation, acknowledged_kept, delayed_kept, messages_intact, nothing_read_early, offsets_dense,
+    timed_kept, timed_on_time, transactions_as_decided,
 };
 use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::history::{Event, Timed};
 use crate::kit::replication::ending::slaves_are_copies;
-use crate::kit::replication::slaves::{a_while, ask, begin_in_sync, bring_back, promote_newest, Lost, COPIED, WORKING};
-use crate::kit::script::{at_step, hold_log, master_is_lost, Script, MASTER};
-use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
+use crate::kit::replication::slaves::{COPIED, Lost, WORKING, a_while, ask, begin_in_sync, bring_back, promote_newest};
+use crate::kit::script::{MASTER, Script, at_step, hold_log, master_is_lost};
+use crate::kit::transactions::sellers::{Database, Habits, Seller, find_given_up, of_transactions};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::well_known::GROUP;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{Verdict, World};
 
 /// Half messages, delayed ones, and such with a time of their own.
@@ -58,8 +58,7 @@ pub const WAITING: Scenario = Scenario {
 pub const RETENTION: Scenario = Scenario {
     name: "promotion_retention",
     mark: "a slave deleted what its master has deleted",
-    story:
-        "files expire at slaves while messages wait in them for their time, then one of the slaves becomes the master; \
+    story: "files expire at slaves while messages wait in them for their time, then one of the slaves becomes the master; \
             every message comes, once",
     draft: |d| {
         members(d);

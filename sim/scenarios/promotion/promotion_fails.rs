@@ -15,9 +15,9 @@ use crate::faults::{Calls, DiskFault, Fault};
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
-    ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, started, WORKING,
+    WORKING, ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, started,
 };
-use crate::kit::script::{at_step, kill, power_cut, restart, Script, HELD_US, MASTER};
+use crate::kit::script::{HELD_US, MASTER, Script, at_step, kill, power_cut, restart};
 use crate::kit::tables::make_topic;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;

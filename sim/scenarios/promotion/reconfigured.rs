@@ -6,17 +6,17 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::env::Point;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
 use crate::checkers::Violation;
 use crate::client::requests;
-use crate::cluster::{Cluster, Slave, START_LIMIT};
+use crate::cluster::{Cluster, START_LIMIT, Slave};
 use crate::draft::Draft;
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::slaves::{
-    ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to, WORKING,
+    WORKING, ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to,
 };
-use crate::kit::script::{at_step, crash, hang, kill, stop, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, crash, hang, kill, stop};
 use crate::manual::QUORUM_COPIED;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
@@ -54,8 +54,7 @@ pub const SAME_ADDRESS: Scenario = Scenario {
 pub const QUORUM: Scenario = Scenario {
     name: "quorum_changed",
     mark: "a slave was promoted after the quorum had changed",
-    story:
-        "requests change under load how many nodes the master waits for; once it waits for a slave again, a promotion \
+    story: "requests change under load how many nodes the master waits for; once it waits for a slave again, a promotion \
             loses nothing",
     draft: |d| {
         members(d);

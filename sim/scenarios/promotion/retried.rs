@@ -9,14 +9,14 @@ use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::response;
 
 use crate::bounds::Bounds;
-use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
+use crate::checkers::{Violation, acknowledged_kept, messages_intact, offsets_dense, stored_once};
 use crate::client::{Producer, Routes};
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::history::Event;
-use crate::kit::replication::slaves::{promote_newest, WORKING};
-use crate::kit::script::{at_step, crash, restart, Script, MASTER};
+use crate::kit::replication::slaves::{WORKING, promote_newest};
+use crate::kit::script::{MASTER, Script, at_step, crash, restart};
 use crate::kit::transactions::halves::waiting;
 use crate::plan::{Plan, Send};
 use crate::routes::routes_are_true;
@@ -30,8 +30,7 @@ use crate::world::{Verdict, World};
 pub const RETRIED: Scenario = Scenario {
     name: "retried_sends",
     mark: "a message was sent again until it was acknowledged",
-    story:
-        "SYNC_FLUSH, with a de-duplication window: answers are lost and the broker dies; each message is sent until it is \
+    story: "SYNC_FLUSH, with a de-duplication window: answers are lost and the broker dies; each message is sent until it is \
             acknowledged, to another queue each time, and stored once",
     draft: |d| {
         window(d);
@@ -49,8 +48,7 @@ pub const RETRIED: Scenario = Scenario {
 pub const PROMOTED: Scenario = Scenario {
     name: "retried_sends_promoted",
     mark: "a message was sent again until it was acknowledged",
-    story:
-        "SYNC_MASTER, with a de-duplication window: the master dies and a slave is promoted; what was sent to the one and \
+    story: "SYNC_MASTER, with a de-duplication window: the master dies and a slave is promoted; what was sent to the one and \
             not answered is sent to the other, and stored once",
     draft: |d| {
         window(d);

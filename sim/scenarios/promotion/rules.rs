@@ -7,14 +7,14 @@ use metaq::proto::remoting::response;
 use metaq::store::epoch::Epochs;
 
 use crate::checkers::Violation;
-use crate::client::{requests, Routes};
+use crate::client::{Routes, requests};
 use crate::cluster::{Cluster, Slave};
 use crate::commit_log::log_length;
-use crate::kit::replication::calm::{self, becomes, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, becomes, send_some, visible};
 use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::replication::one_master::send_once;
-use crate::kit::replication::slaves::{ask, offsets, promote_despite, replication_at, send_to, started, PROMOTED};
-use crate::kit::script::{at_step, crash, kill, power_cut, restart, stop, Script, HELD_US, MASTER};
+use crate::kit::replication::slaves::{PROMOTED, ask, offsets, promote_despite, replication_at, send_to, started};
+use crate::kit::script::{HELD_US, MASTER, Script, at_step, crash, kill, power_cut, restart, stop};
 use crate::kit::tables::commit;
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;

@@ -7,23 +7,23 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use crate::checkers::{acknowledged_kept, messages_intact, timed_kept, Violation};
+use crate::checkers::{Violation, acknowledged_kept, messages_intact, timed_kept};
 use crate::cluster::Cluster;
 use crate::commit_log::log_length;
 use crate::draft::Draft;
 use crate::history::Event;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
-    all_follow, begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, COPIED, NOTED,
+    COPIED, NOTED, all_follow, begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest,
 };
-use crate::kit::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, kill, power_cut, restart, stop};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::{logs_become_equal, parked_on};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::well_known::GROUP;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{NodeId, Verdict, World};
 
 /// Scenario 8. No slave is told by its own settings what to wait for.
@@ -52,8 +52,7 @@ pub const REPEATED: Scenario = Scenario {
 pub const SURPLUS: Scenario = Scenario {
     name: "promotion_surplus",
     mark: "a start parked what a promotion left behind",
-    story:
-        "ASYNC_MASTER: a slave that lags is promoted, and the old master comes back as a slave, through power cuts; it \
+    story: "ASYNC_MASTER: a slave that lags is promoted, and the old master comes back as a slave, through power cuts; it \
             follows, and every acknowledged message is in the log or parked",
     draft: |d| {
         d.slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=120, &[400]);
@@ -71,8 +70,7 @@ pub const SURPLUS: Scenario = Scenario {
 pub const ROLLED_BACK: Scenario = Scenario {
     name: "master_rolled_back",
     mark: "a master started with an old disk",
-    story:
-        "the master starts with an old disk while its slaves are away; they keep what was confirmed, and one of them \
+    story: "the master starts with an old disk while its slaves are away; they keep what was confirmed, and one of them \
             takes over with all of it",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush]).producers(1..=1, 20..=40, &[20]);
@@ -85,8 +83,7 @@ pub const ROLLED_BACK: Scenario = Scenario {
 pub const ROLLING: Scenario = Scenario {
     name: "rolling_restart",
     mark: "every broker was restarted under load",
-    story:
-        "SYNC_MASTER: one broker after the other is stopped and started under load; nothing is lost or cut off, and \
+    story: "SYNC_MASTER: one broker after the other is stopped and started under load; nothing is lost or cut off, and \
             logs and tables are equal in the end",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=100, &[400]);
@@ -98,8 +95,7 @@ pub const ROLLING: Scenario = Scenario {
 pub const DELAYED: Scenario = Scenario {
     name: "promotions_delayed",
     mark: "four masters delivered delayed messages in turn",
-    story:
-        "the master changes four times while delayed and timed messages wait; all come, timed ones once, and a delayed \
+    story: "the master changes four times while delayed and timed messages wait; all come, timed ones once, and a delayed \
             one again only if it came just before a change",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");

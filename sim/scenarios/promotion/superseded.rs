@@ -10,9 +10,9 @@ use metaq::config::broker::FlushDiskType;
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact};
 use crate::faults::{DiskFault, Fault, ProcessFault};
 use crate::history::{Event, Timed};
-use crate::kit::replication::one_master::{send_once, OneMaster};
-use crate::kit::replication::slaves::{begin_in_sync, end_well, promote_newest, started, PROMOTED, WORKING};
-use crate::kit::script::{at_step, cut_from_master, hold_log, kill, stop, Script, MASTER};
+use crate::kit::replication::one_master::{OneMaster, send_once};
+use crate::kit::replication::slaves::{PROMOTED, WORKING, begin_in_sync, end_well, promote_newest, started};
+use crate::kit::script::{MASTER, Script, at_step, cut_from_master, hold_log, kill, stop};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -32,7 +32,10 @@ pub const SUPERSEDED: Scenario = Scenario {
         let delay_us = random.below(d.plan().workload_us() / 3 + 1);
         let faults = match random.chance(500) {
             true => d.plan().roster().nameservers.into_iter().map(cut_from_master).collect(),
-            false => vec![Fault::Process(ProcessFault::Kill { machine: MASTER.to_owned(), down_us: random.below(1_500_000) })],
+            false => vec![Fault::Process(ProcessFault::Kill {
+                machine: MASTER.to_owned(),
+                down_us: random.below(1_500_000),
+            })],
         };
         faults.into_iter().for_each(|fault| at_step(d, WORKING, 1, delay_us, fault));
     },
@@ -52,7 +55,13 @@ pub const RETURNS: Scenario = Scenario {
         if random.chance(500) {
             // It starts again while stalled disks hold the promotion up.
             let down_us = random.between(200_000, 2_500_000);
-            at_step(d, WORKING, 1, delay_us, Fault::Process(ProcessFault::Kill { machine: MASTER.to_owned(), down_us }));
+            at_step(
+                d,
+                WORKING,
+                1,
+                delay_us,
+                Fault::Process(ProcessFault::Kill { machine: MASTER.to_owned(), down_us }),
+            );
             for machine in d.plan().roster().slaves {
                 at_step(d, WORKING, 1, delay_us, Fault::Disk(DiskFault::Stall { machine, for_us: 3_000_000 }));
             }

@@ -8,9 +8,9 @@ use metaq::config::broker::FlushDiskType;
 
 use super::slave_topics::shown;
 use crate::bounds::Bounds;
-use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once, Violation};
+use crate::checkers::{Violation, acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once};
 use crate::history::Event;
-use crate::kit::replication::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, started, COPIED};
+use crate::kit::replication::slaves::{COPIED, begin_in_sync, end_in_sync, nothing_lost, promote_newest, started};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::logs_become_equal;
@@ -19,7 +19,7 @@ use crate::routes::routes_are_true;
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::well_known::{GROUP, QUEUES, TOPIC};
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{NodeId, Verdict, World};
 
 /// A master's or a slave's, which may be restarted afterwards, or promoted.

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{abortable, FutureExt};
+use futures::future::{FutureExt, abortable};
 use metaq::broker::metadata_sync::HOLD_MS;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::bounds::Bounds;
-use crate::checkers::{messages_intact, Violation};
+use crate::checkers::{Violation, messages_intact};
 use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::commit_log::log_length;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
-use crate::kit::replication::copies::{heal_after, play, COPIED_WITHIN};
+use crate::kit::replication::copies::{COPIED_WITHIN, heal_after, play};
 use crate::kit::replication::ending::{deliveries, slaves_are_copies};
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{ask, begin_in_sync, nothing_lost};
@@ -28,7 +28,7 @@ use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::triggers::{Moment, Trigger};
 use crate::well_known::{GROUP, QUEUES, TOPIC};
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{Verdict, World};
 
 /// Whatever happens to whom, slaves become their master again.
@@ -116,8 +116,7 @@ pub const MASTER_LOST: Scenario = Scenario {
 pub const MASTER_LOST_UNSYNCED: Scenario = Scenario {
     name: "replication_master_lost_unsynced",
     mark: "a slave took over with messages",
-    story:
-        "SYNC_MASTER, ASYNC_FLUSH: the master's machine is lost, and the slave that has most takes its place, unsynced",
+    story: "SYNC_MASTER, ASYNC_FLUSH: the master's machine is lost, and the slave that has most takes its place, unsynced",
     draft: |d| {
         d.slaves(1..=2).flush(&[AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=140, &[40]);
         settings::any_quorum(d);

@@ -11,12 +11,12 @@ use crate::checkers::Violation;
 use crate::client::requests::SendMessage;
 use crate::cluster::Cluster;
 use crate::history::{Event, Queue};
-use crate::kit::replication::calm::{all_caught_up, becomes, configure, REJOINED};
+use crate::kit::replication::calm::{REJOINED, all_caught_up, becomes, configure};
 use crate::kit::replication::slaves::{
     call, end_in_sync, in_sync, make_group, nothing_lost, promote_newest, replication_at, started,
 };
 use crate::payload::body_of;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::well_known::TOPIC;
@@ -25,8 +25,7 @@ use crate::world::{Verdict, World};
 pub const DEFAULT_ROLE: Scenario = Scenario {
     name: "default_role",
     mark: "a master began to wait for its first slave",
-    story:
-        "a master with the default role gets slaves; it waits for them from then on, through restarts and a promotion, \
+    story: "a master with the default role gets slaves; it waits for them from then on, through restarts and a promotion, \
             until an operator makes it an ASYNC_MASTER",
     draft: |d| {
         d.lan().slaves(1..=2).flush(&[SyncFlush]).set("brokerRole", "MASTER").set("slaveTimeout", 500);

@@ -8,9 +8,9 @@ use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
 use crate::commit_log::log_length;
-use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, send_some};
 use crate::kit::replication::slaves::{send_to, started, tables};
-use crate::kit::script::{at_step, kill, stop, Script};
+use crate::kit::script::{Script, at_step, kill, stop};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::kit::replication::calm::{self, configure, AT_ONCE};
+use crate::kit::replication::calm::{self, AT_ONCE, configure};
 use crate::kit::replication::ending::slaves_are_copies;
-use crate::kit::script::{at_step, kill, Script};
+use crate::kit::script::{Script, at_step, kill};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
 use crate::scenarios::Scenario;
@@ -19,8 +19,7 @@ use crate::world::{Verdict, World};
 pub const FLOW_CONTROL: Scenario = Scenario {
     name: "replication_flow_control",
     mark: "flow control held a slave back",
-    story:
-        "ASYNC_MASTER: a burst of sends, while the slave follows or is down; it gets them at maxHaTransferByteInSecond",
+    story: "ASYNC_MASTER: a burst of sends, while the slave follows or is down; it gets them at maxHaTransferByteInSecond",
     draft: |d| {
         d.lan().slaves(1..=1).producers(1..=1, 20..=22, &[1]).sizes(1_800..=2_000);
         d.draw("haFlowControlEnable", &[true, true, false]).draw("maxHaTransferByteInSecond", &[16_000, 20_000]);

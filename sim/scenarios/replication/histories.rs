@@ -11,11 +11,11 @@ use crate::checkers::Violation;
 use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::commit_log::log_length;
-use crate::faults::{heal, Fault, NetFault};
+use crate::faults::{Fault, NetFault, heal};
 use crate::kit::promises::UNTOUCHED;
-use crate::kit::replication::calm::{self, all_caught_up, becomes, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, all_caught_up, becomes, send_some, visible};
 use crate::kit::replication::ending::slaves_are_copies;
-use crate::kit::replication::slaves::{promote_newest, replication_at, started, COPIED};
+use crate::kit::replication::slaves::{COPIED, promote_newest, replication_at, started};
 use crate::kit::tables::{commit, entries, make_topic};
 use crate::plan::Plan;
 use crate::replicas::parked_on;
@@ -41,8 +41,7 @@ pub const FOREIGN: Scenario = Scenario {
 pub const FIRST_RECORD: Scenario = Scenario {
     name: "first_record_lost",
     mark: "an old master shared no record with its successor",
-    story:
-        "a master loses its very first record, or its slave never gets it; after the slave's promotion the old master \
+    story: "a master loses its very first record, or its slave never gets it; after the slave's promotion the old master \
             quarantines its whole log and follows",
     draft: |d| {
         d.lan().slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 10_000).set("changesReservedTime", 0);

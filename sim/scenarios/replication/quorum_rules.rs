@@ -13,10 +13,10 @@ use metaq::proto::remoting::response::{FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE,
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::heal;
-use crate::kit::replication::calm::{self, all_caught_up, becomes, configure, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, all_caught_up, becomes, configure, visible};
 use crate::kit::replication::ending::slaves_are_copies;
 use crate::kit::replication::slaves::{replication_at, send_to};
-use crate::kit::script::{at_step, hang, kill, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, hang, kill};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -27,8 +27,7 @@ use crate::world::{Verdict, World};
 pub const RULES: Scenario = Scenario {
     name: "quorum_rules",
     mark: "sends got SEND_OK, FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE and a refusal",
-    story:
-        "SYNC_MASTER: slaves hang and die while the quorum's settings change; each send gets exactly the response that \
+    story: "SYNC_MASTER: slaves hang and die while the quorum's settings change; each send gets exactly the response that \
             follows from them, in time, and consumers see exactly what enough replicas have",
     draft: |d| {
         d.lan().slaves(2..=3).flush(&[SyncFlush, AsyncFlush]).set("mappedFileSizeCommitLog", 65_536);

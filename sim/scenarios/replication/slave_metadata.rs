@@ -8,10 +8,10 @@ use metaq::proto::body::ConsumerOffsetSerializeWrapper;
 
 use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::client::{requests, Producer};
+use crate::client::{Producer, requests};
 use crate::cluster::Cluster;
 use crate::kit::draws::trouble;
-use crate::kit::replication::slaves::{all_offsets, ask, in_sync, make_group, watch_offsets, COPIED};
+use crate::kit::replication::slaves::{COPIED, all_offsets, ask, in_sync, make_group, watch_offsets};
 use crate::kit::script::power_cut;
 use crate::kit::tables::{commit, make_topic};
 use crate::plan::{Plan, Send};
@@ -27,8 +27,7 @@ use crate::world::{NodeId, Verdict, World};
 pub const METADATA: Scenario = Scenario {
     name: "slave_metadata",
     mark: "a group commits at a slave",
-    story:
-        "masters and slaves die and are cut off while topics, groups and offsets change; slaves have them all in the \
+    story: "masters and slaves die and are cut off while topics, groups and offsets change; slaves have them all in the \
             end, and no offset ever goes back at a slave",
     draft: |d| {
         // A power cut takes from the master what its slaves have heard already.

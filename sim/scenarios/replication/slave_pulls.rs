@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use metaq::proto::remoting::Command;
 use metaq::proto::remoting::response::{
     PULL_NOT_FOUND, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, SUCCESS, SYSTEM_BUSY,
 };
-use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
 use crate::client::requests::Pull;
 use crate::cluster::Cluster;
 use crate::faults::{DiskFault, Fault};
-use crate::kit::replication::calm::{self, becomes, configure, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, becomes, configure, send_some, visible};
 use crate::kit::replication::slaves::{call, send_to};
-use crate::kit::script::{at_step, kill, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, kill};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
 use crate::scenarios::Scenario;

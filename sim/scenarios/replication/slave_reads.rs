@@ -7,15 +7,15 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::client::Client;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, from_slice};
 use metaq::proto::remoting::requests::GetMaxOffset;
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::proto::remoting::{Command, own_request, request};
 
 use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::history::Event;
-use crate::kit::library::members::{commits_are_consumed, settle, Listening, Member};
+use crate::kit::library::members::{Listening, Member, commits_are_consumed, settle};
 use crate::kit::library::producers::produce;
 use crate::kit::replication::slaves::{ask, in_sync, make_group, offsets};
 use crate::net::LinkState;

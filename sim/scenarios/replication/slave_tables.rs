@@ -7,18 +7,18 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::broker::metadata_sync::PROGRESS_EVERY_MS;
 use metaq::proto::body::SubscriptionGroupConfig;
-use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::Command;
+use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 
 use crate::checkers::Violation;
-use crate::client::requests::{self, delete_topic};
 use crate::client::Producer;
+use crate::client::requests::{self, delete_topic};
 use crate::cluster::Cluster;
 use crate::faults::heal;
-use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
+use crate::kit::replication::calm::{self, AT_ONCE, REJOINED, send_some};
 use crate::kit::replication::slaves::{ask, started};
-use crate::kit::script::{at_step, crash, hang, kill, power_cut, Script, HELD_US, MASTER};
-use crate::kit::tables::{commit, entries, Entries};
+use crate::kit::script::{HELD_US, MASTER, Script, at_step, crash, hang, kill, power_cut};
+use crate::kit::tables::{Entries, commit, entries};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -29,8 +29,7 @@ use crate::world::{Verdict, World};
 pub const TABLES: Scenario = Scenario {
     name: "slave_tables",
     mark: "a slave had its master's tables after a power cut, without its master",
-    story:
-        "topics, groups, offsets and delay progress change at the master; the slave has each change within a second or \
+    story: "topics, groups, offsets and delay progress change at the master; the slave has each change within a second or \
             two, or when it is back, and keeps it over a power cut",
     draft: |d| {
         d.lan().slaves(1..=1).set("flushConsumerOffsetInterval", SAVED_MS).set("flushDelayOffsetInterval", SAVED_MS);

@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
 use crate::bounds::Bounds;
-use crate::checkers::{acknowledged_kept, Violation};
+use crate::checkers::{Violation, acknowledged_kept};
 use crate::client::requests::{self, Pull};
 use crate::client::{Producer, Remote};
 use crate::cluster::Cluster;
 use crate::commit_log::log_length;
 use crate::history::{Event, Queue};
 use crate::kit::draws::trouble;
-use crate::kit::replication::slaves::{begin_in_sync, promote_newest, COPIED};
-use crate::kit::script::{at_step, hold_log, kill, stop, Script, MASTER};
+use crate::kit::replication::slaves::{COPIED, begin_in_sync, promote_newest};
+use crate::kit::script::{MASTER, Script, at_step, hold_log, kill, stop};
 use crate::payload::message_of;
 use crate::plan::{Plan, Send};
 use crate::random::Stream;

@@ -10,10 +10,10 @@ use crate::checkers::{all_delivered, stored_in_order};
 use crate::kit::replication::one_master::OneMaster;
 use crate::kit::replication::settings;
 use crate::kit::replication::slaves::{
-    a_while, begin_in_sync, bring_back, end_in_sync, nothing_lost, promote_newest, watch_offsets, Lost, PROMOTED,
-    WORKING,
+    Lost, PROMOTED, WORKING, a_while, begin_in_sync, bring_back, end_in_sync, nothing_lost, promote_newest,
+    watch_offsets,
 };
-use crate::kit::script::{at_step, master_is_lost, power_cut, Script, MASTER};
+use crate::kit::script::{MASTER, Script, at_step, master_is_lost, power_cut};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::triggers::{Moment, Trigger};
@@ -25,8 +25,7 @@ use crate::world::{Verdict, World};
 pub const PROMOTION: Scenario = Scenario {
     name: "promotion",
     mark: "an old master came back after a promotion",
-    story:
-        "SYNC_MASTER: the master dies, hangs or is cut off, a slave is promoted while clients work, and the old master \
+    story: "SYNC_MASTER: the master dies, hangs or is cut off, a slave is promoted while clients work, and the old master \
             comes back, as a slave or by mistake as a master; nothing acknowledged is lost and no offset goes back",
     draft: |d| {
         d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=140, &[200]);

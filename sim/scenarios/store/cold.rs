@@ -4,14 +4,14 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, join, select};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::{ids, sys_flag};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
-use crate::client::peer::{pull_one, Peer, Pulled};
+use crate::client::peer::{Peer, Pulled, pull_one};
 use crate::client::requests::{self, Pull, SendMessage};
 use crate::faults::{DiskFault, Fault, Limit, ProcessFault};
 use crate::kit::exact::{at_step, choices};

@@ -24,8 +24,7 @@ pub const ALONE: Scenario = Scenario::new(
 pub const WITH_SLAVES: Scenario = Scenario {
     name: "commit_steps_slaves",
     mark: JOINED,
-    story:
-        "SYNC_MASTER: the power of the master or of its slave goes at each step of a group commit; nothing that was \
+    story: "SYNC_MASTER: the power of the master or of its slave goes at each step of a group commit; nothing that was \
             acknowledged or consumed is lost",
     draft: |d| {
         d.slaves(1..=1).set("brokerRole", "SYNC_MASTER");

@@ -10,13 +10,13 @@ use futures::FutureExt;
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::env::{Env, Stream};
-use metaq::proto::message::record::iterate;
 use metaq::proto::message::BodyCrc;
-use metaq::proto::remoting::{response, Command, Serialization};
+use metaq::proto::message::record::iterate;
+use metaq::proto::remoting::{Command, Serialization, response};
 
 use crate::checkers::Violation;
-use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{Pull, SendMessage};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::well_known::{BROKER_PORT, GROUP, STORE, TOPIC};
@@ -26,8 +26,7 @@ use crate::world::{Verdict, World};
 pub const HOARDERS: Scenario = Scenario {
     name: "hoarders",
     mark: "a stalled connection was closed",
-    story:
-        "peers stop or trickle while they read responses or send frames, until a broker's budgets are used up; another \
+    story: "peers stop or trickle while they read responses or send frames, until a broker's budgets are used up; another \
             client keeps its connection, and its large sends and pulls are served in bounded time",
     draft: |d| {
         d.lan().set("maxMessageSize", 32 << 10).set("mappedFileSizeCommitLog", 128 << 10);

@@ -9,11 +9,11 @@ use futures::FutureExt;
 use metaq::config::broker::BrokerConfig;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
 use crate::client::requests;
-use crate::disk::{disk_of, DriveSettings};
+use crate::disk::{DriveSettings, disk_of};
 use crate::kit::operator::{Operator, Request};
 use crate::ledger::NEEDLESS;
 use crate::plan::Plan;

@@ -9,16 +9,16 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::Disk;
 
 use crate::bounds::Bounds;
-use crate::checkers::{all_delivered, delayed_kept, messages_intact, offsets_dense, timed_kept, Violation};
+use crate::checkers::{Violation, all_delivered, delayed_kept, messages_intact, offsets_dense, timed_kept};
 use crate::client::Producer;
 use crate::cluster::{Cluster, STOP_LIMIT};
 use crate::commit_log::log_length;
-use crate::disk::{disk_of, DriveSettings};
+use crate::disk::{DriveSettings, disk_of};
 use crate::faults::{self, Harm};
 use crate::history::Event;
 use crate::inspect::only_oldest_expire;
 use crate::judge::promised;
-use crate::kit::replication::slaves::{ask, COPIED};
+use crate::kit::replication::slaves::{COPIED, ask};
 use crate::kit::transactions::halves::waiting;
 use crate::plan::{Plan, Send};
 use crate::replicas::logs_become_equal;
@@ -28,7 +28,7 @@ use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::triggers::{self, Moment};
 use crate::well_known::{GROUP, TOPIC};
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{NodeId, Verdict, World};
 
 /// Young files go, and what waits in them.

@@ -16,7 +16,7 @@ use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::well_known::GROUP;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{Verdict, World};
 
 /// Nothing is promised, shown or handed back before it is on the disk.

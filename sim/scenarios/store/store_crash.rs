@@ -8,13 +8,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::env::Env;
-use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::QueueOffset;
-use metaq::store::{open, EntryForFilter, FlushMode, ReadLimits, Store, StoreOptions};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::store::{EntryForFilter, FlushMode, ReadLimits, Store, StoreOptions, open};
 
-use crate::checkers::{acknowledged_kept, all_delivered, nothing_read_early, offsets_dense, stored_once, Violation};
+use crate::checkers::{Violation, acknowledged_kept, all_delivered, nothing_read_early, offsets_dense, stored_once};
 use crate::draft::Draft;
-use crate::faults::{heal, DiskFault, Draw, Fault, ProcessFault};
+use crate::faults::{DiskFault, Draw, Fault, ProcessFault, heal};
 use crate::history::{Event, Message, Queue};
 use crate::judge::promised;
 use crate::kit::draws::power_cut;

@@ -6,14 +6,14 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::env::OpenMode;
 use metaq::proto::message::DelayLevels;
-use metaq::store::check::{check_store, CheckOptions};
-use metaq::store::{open, Opened};
+use metaq::store::check::{CheckOptions, check_store};
+use metaq::store::{Opened, open};
 
 use super::store_crash::read_one;
 use crate::checkers::Violation;
 use crate::random::Stream;
 use crate::scenarios::Scenario;
-use crate::small_store::{append, by_key, maintain, options, KEY};
+use crate::small_store::{KEY, append, by_key, maintain, options};
 use crate::sometimes;
 use crate::world::{NodeId, Verdict, World};
 

@@ -11,7 +11,7 @@ use metaq::config::broker::FlushDiskType::AsyncFlush;
 use metaq::env::OpenMode;
 use metaq::proto::remoting::response;
 
-use crate::checkers::{acknowledged_kept, Violation};
+use crate::checkers::{Violation, acknowledged_kept};
 use crate::cluster::Cluster;
 use crate::judge::judge;
 use crate::kit::replication::slaves::{begin_in_sync, end_well, send_to};
@@ -19,7 +19,7 @@ use crate::plan::{Expect, Plan};
 use crate::scenarios::Scenario;
 use crate::sometimes;
 use crate::well_known::{NAMESERVER_PORT, TOPIC};
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{Verdict, World};
 
 /// The last messages come behind a sync that hangs.

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{poll_fn, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, poll_fn, select};
 use metaq::env::{Env, Stream};
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 

@@ -9,12 +9,12 @@ use metaq::config::broker::FlushDiskType;
 
 use crate::bounds::Bounds;
 use crate::checkers::{
-    acknowledged_kept, all_delivered, delayed_kept, messages_intact, timed_kept, transactions_as_decided, Promises,
-    Violation,
+    Promises, Violation, acknowledged_kept, all_delivered, delayed_kept, messages_intact, timed_kept,
+    transactions_as_decided,
 };
 use crate::cluster::Cluster;
 use crate::history::{Event, Timed};
-use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
+use crate::kit::transactions::sellers::{Database, Habits, Seller, find_given_up, of_transactions};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::well_known::GROUP;
@@ -30,7 +30,9 @@ pub const JUMPS: Scenario = Scenario {
     draft: |d| {
         d.flush(&[FlushDiskType::SyncFlush]).set("recallMessageEnable", true);
         d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[100]).delayed(300).timed(400, 500..=20_000);
-        d.set("transactionCheckInterval", INTERVAL_MS).set("transactionTimeOut", 1_500).set("transactionCheckMax", CHECKS_MAX);
+        d.set("transactionCheckInterval", INTERVAL_MS)
+            .set("transactionTimeOut", 1_500)
+            .set("transactionCheckMax", CHECKS_MAX);
         // Hours must not cost anything but files that are old by then.
         d.set("fileReservedTime", 72);
     },

@@ -18,8 +18,7 @@ use crate::world::{Verdict, World};
 pub const SCENARIO: Scenario = Scenario {
     name: "delays_partly_moved",
     mark: "a delay level was split between the timer and itself",
-    story:
-        "a segment expires under the older messages of a delay level, which move to the timer; the younger ones do not \
+    story: "a segment expires under the older messages of a delay level, which move to the timer; the younger ones do not \
             overtake them",
     draft: |d| {
         d.lan().set("messageDelayLevel", "70m").set("fileReservedTime", 1).set("cleanResourceInterval", 1_000);

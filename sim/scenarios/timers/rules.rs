@@ -9,10 +9,10 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::properties;
 use metaq::proto::message::record::RecordView;
+use metaq::proto::remoting::Command;
 use metaq::proto::remoting::response::{
     ILLEGAL_OPERATION, INVALID_PARAMETER, MESSAGE_ILLEGAL, NO_PERMISSION, SUCCESS, SYSTEM_ERROR,
 };
-use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
 use crate::client::requests;

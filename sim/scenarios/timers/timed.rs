@@ -114,8 +114,7 @@ pub const RETENTION: Scenario = Scenario {
 pub const LEVELS_RETENTION: Scenario = Scenario {
     name: "delays_retention",
     mark: "a master deleted its oldest segment",
-    story:
-        "files expire at once while messages wait in delay levels; the files go, and each message comes all the same",
+    story: "files expire at once while messages wait in delay levels; the files go, and each message comes all the same",
     draft: |d| {
         d.set("messageDelayLevel", LONG_LEVELS).set("cleanResourceInterval", 1_000);
         d.consumer(GROUP, 0).producers(1..=2, 100..=160, &[20, 50]).delayed(1_000);

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::select_ok;
 use futures::FutureExt;
+use futures::future::select_ok;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::message::names::dlq_topic;
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
 use crate::checkers::Violation;
-use crate::client::requests::{self, Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{self, Pull, SendMessage};
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::payload::{body_of, message_of};

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::proto::body::{
-    from_slice, to_vec, SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper,
+    SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper, from_slice, to_vec,
 };
 use metaq::proto::remoting::requests::UpdateAndGetGroupForbidden;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
-use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
+use super::journal::{ACKNOWLEDGED, CHANGES, crashes, has_restarted, reach_mark};
 use crate::checkers::Violation;
-use crate::client::{requests, Asker, Remote};
+use crate::client::{Asker, Remote, requests};
 use crate::cluster::{Cluster, START_LIMIT};
 use crate::model::{Answer, Request};
 use crate::plan::Plan;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{TopicConfig, TopicConfigList, TopicConfigSerializeWrapper, from_slice, to_vec};
+use metaq::proto::remoting::{Command, request};
 
-use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
+use super::journal::{ACKNOWLEDGED, CHANGES, crashes, has_restarted, reach_mark};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::cluster::Cluster;
@@ -23,8 +23,7 @@ use crate::{faults, triggers};
 pub const MANY_TOPICS: Scenario = Scenario {
     name: "many_topics",
     mark: "a broker restarted with changes in a journal",
-    story:
-        "a broker has so many topics that changes of single ones are saved beside the file; they are made, changed and \
+    story: "a broker has so many topics that changes of single ones are saved beside the file; they are made, changed and \
             deleted through power cuts and kills, and what was answered holds",
     draft: |d| crashes(d, FILE),
     play: |world, plan| play(world, plan).boxed_local(),

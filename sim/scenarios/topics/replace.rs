@@ -5,21 +5,21 @@ mod application;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::try_join;
 use futures::FutureExt;
-use metaq::proto::body::{from_slice, TopicConfig};
-use metaq::proto::remoting::{request, response, Command};
+use futures::future::try_join;
+use metaq::proto::body::{TopicConfig, from_slice};
+use metaq::proto::remoting::{Command, request, response};
 
-use self::application::{App, AWAY, FIFO, GROUPS, LATE, PLAIN};
+use self::application::{AWAY, App, FIFO, GROUPS, LATE, PLAIN};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::draft::Draft;
 use crate::faults::{self, Fault, ProcessFault};
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::sometimes;
-use crate::stage::{begin_faults, Stage};
+use crate::stage::{Stage, begin_faults};
 use crate::trace::What;
 use crate::world::{Verdict, World};
 
@@ -203,7 +203,7 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
                 match outcome.map_err(|error| format!("{error:#}")) {
                     // Nothing was changed yet.
                     Err(error) if error.contains("`--undo` needs the plan") => {
-                        return operator.lock().unwrap().outcome = Some(Ok(()))
+                        return operator.lock().unwrap().outcome = Some(Ok(()));
                     }
                     Ok(()) => return operator.lock().unwrap().outcome = Some(Ok(())),
                     Err(error) => world.note(node, What::History, &[], &error),

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
 use futures::FutureExt;
+use futures::future::join;
 use metaq::config::properties;
-use metaq::proto::body::{from_slice, GroupForbidden, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{GroupForbidden, SubscriptionGroupConfig, from_slice};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
 use crate::client::requests;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use metaq::client::{Client, LocalTransaction, Message, Received, TransactionProducer};
 
 use crate::history::Event;
-use crate::kit::transactions::sellers::{Seller, COMMIT, PRODUCERS, ROLLBACK};
+use crate::kit::transactions::sellers::{COMMIT, PRODUCERS, ROLLBACK, Seller};
 use crate::payload::body_of;
 use crate::random::Stream;
 use crate::well_known::TOPIC;

@@ -3,7 +3,7 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{self, AsyncFlush, SyncFlush};
 
-use super::story::{play, Strictness, SELLERS};
+use super::story::{SELLERS, Strictness, play};
 use crate::draft::Draft;
 use crate::faults::{ClientFault, ClockFault, DiskFault, Fault, NetFault, ProcessFault};
 use crate::kit::draws::{crash, power_cut};
@@ -87,7 +87,9 @@ pub const GROUP_GONE: Scenario = Scenario {
         settings(d, SyncFlush).own_clients(&SELLERS, 25).set("transactionCheckInterval", 2_000);
         d.set("transactionCheckMax", 10).fault(1..=3, "meanwhile", |d| match d.random.below(3) {
             0 => crash(d),
-            side => Fault::Clock(ClockFault::ClockJump { machine: d.broker(), by_ms: side as i64 * 7_200_000 - 10_800_000 }),
+            side => {
+                Fault::Clock(ClockFault::ClockJump { machine: d.broker(), by_ms: side as i64 * 7_200_000 - 10_800_000 })
+            }
         });
         let gone_us = d.random("gone").between(1_000_000, 4_000_000);
         d.each_fault(|timed| timed.at_us += gone_us);
@@ -105,8 +107,7 @@ pub const GROUP_GONE: Scenario = Scenario {
 pub const SHARED_GROUP: Scenario = Scenario {
     name: "transactions_shared_group",
     mark: "a back-check waited for its sender",
-    story:
-        "another service shares the producer group, and rolls back what it does not know; it is never asked, although \
+    story: "another service shares the producer group, and rolls back what it does not know; it is never asked, although \
             the broker crashes and the senders reconnect",
     draft: |d| {
         // A round is longer than a producer needs to notice a dead connection and to open a new one.

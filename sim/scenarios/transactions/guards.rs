@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::proto::message::ids;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::response::{ILLEGAL_OPERATION, NO_PERMISSION, SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::on_disk::LogReader;
 use crate::checkers::Violation;
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::cluster::Cluster;
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
 use crate::kit::draws::crash;
-use crate::kit::transactions::halves::{half, prepared, pull_given_up, Prepared};
-use crate::kit::transactions::sellers::{Database, Habits, Seller, COMMIT, ROLLBACK};
+use crate::kit::transactions::halves::{Prepared, half, prepared, pull_given_up};
+use crate::kit::transactions::sellers::{COMMIT, Database, Habits, ROLLBACK, Seller};
 use crate::payload::message_of;
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -30,8 +30,7 @@ use crate::world::{Verdict, World};
 pub const GUARDS: Scenario = Scenario {
     name: "transaction_guards",
     mark: "a transaction that was given up was resumed",
-    story:
-        "decisions that name the wrong transaction, come too late or meet a deleted topic are refused, and so are half \
+    story: "decisions that name the wrong transaction, come too late or meet a deleted topic are refused, and so are half \
             messages above the limit; a transaction that was given up is resumed once",
     draft: |d| {
         d.lan().set("transactionTimeOut", 1_000).set("transactionCheckInterval", 1_000).set("transactionCheckMax", 1);

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use metaq::broker::transaction::named_by_op;
 use metaq::config::broker::BrokerConfig;
-use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, from_slice};
 use metaq::proto::message::system::{
     TRANS_CHECK_MAX_TIME_TOPIC, TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC,
 };
-use metaq::proto::message::{parse, properties, sys_flag, BodyCrc, Parsed, RecordView};
+use metaq::proto::message::{BodyCrc, Parsed, RecordView, parse, properties, sys_flag};
 
-use super::account::{Account, Record, Transaction, PROGRESS};
+use super::account::{Account, PROGRESS, Record, Transaction};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::disk::Drive;

@@ -15,7 +15,7 @@ use metaq::env::Canary;
 
 use self::shares::Shares;
 pub use self::summary::{Effect, Failure, Part, Summary};
-use crate::children::{child, in_parallel, ChildRun};
+use crate::children::{ChildRun, child, in_parallel};
 use crate::files::Stopwatch;
 use crate::report::commit;
 use crate::scenarios::SUBJECTS;

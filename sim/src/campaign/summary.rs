@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::children::ChildRun;
 use crate::faults;
 use crate::marks;
-use crate::pairs::{Pairs, ANYTHING};
+use crate::pairs::{ANYTHING, Pairs};
 use crate::scenarios;
 use crate::settings::Varied;
 

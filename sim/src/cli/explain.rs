@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::Mutex;
 
-use anyhow::{bail, Context};
+use anyhow::{Context, bail};
 use sim::children::child_of_plan;
 use sim::files;
 use sim::plan::Plan;
 use sim::report::failure;
 use sim::show::{beside, run_as_page};
-use sim::transcript::{replay, Filter, HEADER};
+use sim::transcript::{Filter, HEADER, replay};
 use sim::{shrink as shrinking, why as reasons};
 
 /// Lines of a trace that `why` prints in one list, at most.

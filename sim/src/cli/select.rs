@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use sim::selection::{measure, measure_for_kills, measure_for_marks, select, summary, Kills, Measured, Reach, Tier};
+use sim::selection::{Kills, Measured, Reach, Tier, measure, measure_for_kills, measure_for_marks, select, summary};
 use sim::{canaries, files};
 
 /// The command's arguments.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use metaq::env::Canary;
-use sim::campaign::{seed_of, Campaign, Extent, Summary};
+use sim::campaign::{Campaign, Extent, Summary, seed_of};
 use sim::children::{ChildRun, INTERRUPTS};
 use sim::files;
 use sim::report::{commit, failure, flags, program};

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
-use metaq::proto::body::{from_slice, LockBatchResponseBody};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::body::{LockBatchResponseBody, from_slice};
+use metaq::proto::remoting::{Command, response};
 
-use super::peer::{number, pull_one, Peer, Pulled, Retry};
+use super::peer::{Peer, Pulled, Retry, number, pull_one};
 use super::requests::{self, Pull, SendMessage};
 use crate::model::{Answer, Queue, Request};
 use crate::payload::body_of;

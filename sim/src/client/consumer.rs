@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::proto::body::TopicRouteData;
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
 use super::requests::{self, Pull};
 use super::routes::CALL_LIMIT;

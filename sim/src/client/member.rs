@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
-use metaq::proto::body::{from_slice, LockBatchResponseBody, MessageQueue};
+use metaq::proto::body::{LockBatchResponseBody, MessageQueue, from_slice};
 use metaq::proto::remoting::requests::GetConsumerListByGroup;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
+use super::Remote;
 use super::peer::{number, pull_one};
 use super::requests::{self, Pull};
 use super::routes::CALL_LIMIT;
-use super::Remote;
 use crate::history::{Event, Queue};
 use crate::well_known::TOPIC;
 use crate::world::{NodeId, World};

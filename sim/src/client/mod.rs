@@ -15,8 +15,8 @@ pub(crate) mod stubborn;
 
 pub use asker::Asker;
 pub use consumer::Consumer;
-pub(crate) use consumer::{pull, SUBSCRIPTION};
-pub use member::{Member, LOCK_TRUST};
+pub(crate) use consumer::{SUBSCRIPTION, pull};
+pub use member::{LOCK_TRUST, Member};
 pub use producer::Producer;
 pub use remote::Remote;
 pub(crate) use routes::CALL_LIMIT;

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ConsumerData, HeartbeatData, LockBatchResponseBody, MessageQueue};
+use metaq::proto::body::{ConsumerData, HeartbeatData, LockBatchResponseBody, MessageQueue, from_slice};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
 use crate::checkers::Violation;
-use crate::client::requests::{self, Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{self, Pull, SendMessage};
 use crate::payload::{body_of, message_of};
 use crate::well_known::TOPIC;
 use crate::world::{NodeId, Verdict, World};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metaq::proto::body::{QueueData, TopicRouteData};
 use metaq::proto::message::batch;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
 use super::requests::{self, SendMessage};
 use super::routes::CALL_LIMIT;

@@ -5,9 +5,9 @@ use std::future::poll_fn;
 use std::io;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::env::{Credentials, Env, Stream};
-use metaq::proto::remoting::{encode_response, frame, request, Command, Response, Serialization};
+use metaq::proto::remoting::{Command, Response, Serialization, encode_response, frame, request};
 
 use crate::security;
 

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use metaq::proto::body::{
-    to_vec, ConsumerData, HeartbeatData, LockBatchRequestBody, MessageQueue, ProducerData, SubscriptionGroupConfig,
+    ConsumerData, HeartbeatData, LockBatchRequestBody, MessageQueue, ProducerData, SubscriptionGroupConfig, to_vec,
 };
 use metaq::proto::filter::SubscriptionData;
 use metaq::proto::message::properties;
@@ -13,7 +13,7 @@ use metaq::proto::remoting::requests::{
     PullHeader, QueryConsumerOffset, RecallMessage, ResetOffset, SendHeader, SendNames, UnregisterClient,
     UpdateAndCreateTopic, UpdateConsumerOffset,
 };
-use metaq::proto::remoting::{own_request, request, Command, Text};
+use metaq::proto::remoting::{Command, Text, own_request, request};
 
 const PRODUCER_GROUP: &str = "producers";
 

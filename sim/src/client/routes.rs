@@ -5,8 +5,8 @@ use std::io;
 use std::time::Duration;
 
 use metaq::env::Env;
-use metaq::proto::body::{json, TopicRouteData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{TopicRouteData, json};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::Remote;
 

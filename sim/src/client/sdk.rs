@@ -4,10 +4,10 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::client::grpc::{Channel, GrpcError};
 use metaq::env::{Credentials, Env};
-use metaq::proto::grpc::{code, frame, Message, ReceiveMessageRequest, Rpc, StatusResponse, Time};
+use metaq::proto::grpc::{Message, ReceiveMessageRequest, Rpc, StatusResponse, Time, code, frame};
 
 use super::routes::CALL_LIMIT;
 use crate::security;

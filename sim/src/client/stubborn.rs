@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, QueueData, TopicRouteData};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::body::{QueueData, TopicRouteData, from_slice};
+use metaq::proto::remoting::{Command, response};
 
 use super::routes::CALL_LIMIT;
-use super::{requests, Remote};
+use super::{Remote, requests};
 use crate::security;
 use crate::world::{NodeId, World};
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
-use super::{contracts, Place};
+use super::{Place, contracts};
 
 contracts! {
     sleeps_long_enough: "a sleep lasts as long as it was asked to",

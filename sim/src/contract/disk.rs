@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use metaq::env::{File, OpenMode};
 
-use super::{contracts, Place};
+use super::{Place, contracts};
 
 contracts! {
     a_new_file_is_empty: "a file that is made is there and empty",

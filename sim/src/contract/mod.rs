@@ -30,11 +30,7 @@ pub(crate) struct Place {
 impl Place {
     /// The path of `name` in the check's directory.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        if name.is_empty() {
-            self.directory.clone()
-        } else {
-            self.directory.join(Path::new(name))
-        }
+        if name.is_empty() { self.directory.clone() } else { self.directory.join(Path::new(name)) }
     }
 }
 

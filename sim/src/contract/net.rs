@@ -1,14 +1,14 @@
 //! Conformance checks for the network traits: listeners and TCP streams.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::env::{Env, Listener, Stream};
 
-use super::{contracts, Place};
+use super::{Place, contracts};
 use crate::testing::{read, read_all, write};
 
 contracts! {

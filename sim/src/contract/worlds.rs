@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use futures::FutureExt;
 
-use super::{all, Contract, Place};
+use super::{Contract, Place, all};
 use crate::testing::simulate;
 
 /// The names of the contracts for which `check` returns false.

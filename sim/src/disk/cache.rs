@@ -4,19 +4,19 @@
 //! delays only the offloaded work. Anywhere else it blocks the thread that serves the machine's connections, which the
 //! drive records.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{ready, Poll};
+use std::task::{Poll, ready};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 
 use super::drive::Drive;
 use super::pages::PAGE;
-use super::tree::{lock, FileRef};
+use super::tree::{FileRef, lock};
 use crate::agenda::Sleep;
 use crate::marks;
 use crate::trace::{DriveFault, What};
@@ -134,21 +134,23 @@ impl Drive {
     pub(super) fn offload(self: Arc<Self>, mut work: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
         let mut waiting = None::<Sleep>;
         let mut is_done = false;
-        poll_fn(move |cx| loop {
-            if let Some(sleep) = &mut waiting {
-                ready!(Pin::new(sleep).poll(cx));
-                waiting = None;
-            }
-            if is_done {
-                return Poll::Ready(());
-            }
-            let outer = self.lock().cache.offloaded.replace(PendingReads::default());
-            let polled = work.as_mut().poll(cx);
-            let cache = &mut self.lock().cache;
-            let pending = std::mem::replace(&mut cache.offloaded, outer).unwrap_or_default();
-            match pending.reads + u32::from(pending.prefetches) {
-                0 => return polled,
-                reads => (waiting, is_done) = (Some(self.agenda.sleep(cache.read_time * reads)), polled.is_ready()),
+        poll_fn(move |cx| {
+            loop {
+                if let Some(sleep) = &mut waiting {
+                    ready!(Pin::new(sleep).poll(cx));
+                    waiting = None;
+                }
+                if is_done {
+                    return Poll::Ready(());
+                }
+                let outer = self.lock().cache.offloaded.replace(PendingReads::default());
+                let polled = work.as_mut().poll(cx);
+                let cache = &mut self.lock().cache;
+                let pending = std::mem::replace(&mut cache.offloaded, outer).unwrap_or_default();
+                match pending.reads + u32::from(pending.prefetches) {
+                    0 => return polled,
+                    reads => (waiting, is_done) = (Some(self.agenda.sleep(cache.read_time * reads)), polled.is_ready()),
+                }
             }
         })
     }

@@ -11,9 +11,9 @@ use super::cache::LARGE_FILE;
 use super::drive::Drive;
 use super::faults::Call;
 use super::pages::PAGE;
-use super::tree::{lock, Entry, FileRef};
-use crate::trace::tap::{self, Observed};
+use super::tree::{Entry, FileRef, lock};
 use crate::trace::What;
+use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId, World};
 
 /// Returns a handle to a machine's disk that works whether or not its process is alive.
@@ -214,11 +214,7 @@ impl Drop for SimFile {
 impl SimFile {
     fn check_write(&self) -> io::Result<()> {
         self.life.check()?;
-        if self.writable {
-            Ok(())
-        } else {
-            Err(io::ErrorKind::PermissionDenied.into())
-        }
+        if self.writable { Ok(()) } else { Err(io::ErrorKind::PermissionDenied.into()) }
     }
 }
 

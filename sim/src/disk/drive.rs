@@ -10,10 +10,10 @@ use metaq::env::{Clock, Millis};
 
 use super::cache::Cache;
 use super::crash::{Choose, Style};
-use super::faults::{eio, DiskFaults, FailedPages};
+use super::faults::{DiskFaults, FailedPages, eio};
 use super::observer::Observer;
 use super::pages::PAGE;
-use super::tree::{lock, FileRef, Tree};
+use super::tree::{FileRef, Tree, lock};
 use crate::agenda::Agenda;
 use crate::random::Stream;
 use crate::trace::{Trace, What};

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use metaq::env::{Env, OpenMode};
 
-use super::tests::{machine, path, read, reboot, write, write_synced};
 use super::FailedPages;
+use super::tests::{machine, path, read, reboot, write, write_synced};
 use crate::testing::simulate;
 use crate::world::{NodeId, World};
 

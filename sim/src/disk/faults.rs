@@ -15,7 +15,7 @@ use super::drive::Drive;
 use super::inode::Landing;
 use super::observer::Present;
 use super::pages::SECTOR;
-use super::tree::{lock, Tree};
+use super::tree::{Tree, lock};
 use crate::marks;
 use crate::trace::{DriveFault, What};
 

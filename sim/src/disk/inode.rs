@@ -7,7 +7,7 @@ use metaq::env::Millis;
 
 use super::cache::pages;
 use super::crash::{Choose, Style};
-use super::pages::{Pages, PAGE, SECTOR};
+use super::pages::{PAGE, Pages, SECTOR};
 
 /// The unsynced bytes of one file above which the kernel begins to write back without an fsync.
 const DIRTY_MAX: usize = 4 << 20;

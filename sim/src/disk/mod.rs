@@ -36,7 +36,7 @@ mod tree;
 pub use atlas::{Atlas, Content};
 pub use cache::Blocked;
 pub use crash::{Choose, Odometer, Style};
-pub use door::{disk_of, SimDisk};
+pub use door::{SimDisk, disk_of};
 pub use drive::{Drive, DriveSettings};
 pub use faults::FailedPages;
 pub(crate) use faults::Snapshot;

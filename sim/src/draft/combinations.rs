@@ -1,7 +1,7 @@
 //! The methods of [`Draft`] that add security, workloads and lasting faults to a cluster's layout.
 
 use super::Draft;
-use crate::faults::{kind, role, Draw, Fault, Harm, OutageFault};
+use crate::faults::{Draw, Fault, Harm, OutageFault, kind, role};
 use crate::plan::{Consumes, Filter, Flow, Script, Sends, Via, Work};
 use crate::security::Security;
 use crate::triggers::{Moment, Trigger};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::may_share_log;
 use crate::history::{Event, Timed};
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::trace::What;
 use crate::world::{NodeId, World};
 

@@ -10,7 +10,7 @@ use metaq::proto::message::properties::REAL_TOPIC;
 use crate::client::LOCK_TRUST;
 use crate::history::{Event, Message, Queue, Timed};
 use crate::ledger::Record;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::world::World;
 
 /// A commit log record that was lost, for example because a newly elected master does not have it.

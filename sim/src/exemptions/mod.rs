@@ -6,7 +6,7 @@ mod corruption;
 mod harm;
 mod losses;
 
-pub(crate) use self::clocks::{clock_faults, MovedClocks};
+pub(crate) use self::clocks::{MovedClocks, clock_faults};
 pub(crate) use self::corruption::{may_be_corrupt, may_share_log};
 pub(crate) use self::harm::{harmed_until, log_harmed_until};
 pub(crate) use self::losses::{Loss, Losses, LostRecord};

@@ -29,20 +29,20 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use client::ClientFault;
-pub(crate) use clock::went_days_ahead;
 pub use clock::ClockFault;
+pub(crate) use clock::went_days_ahead;
 pub use data::DataFault;
 pub(crate) use disk::restart_after_failed_write_backs;
 pub use disk::{Calls, DiskFault, Limit};
 pub use group::{GroupFault, Operator};
 pub use net::NetFault;
-pub(crate) use outage::{outage, stop};
 pub use outage::{DiskFate, End, OutageFault};
+pub(crate) use outage::{outage, stop};
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
+pub use site::SiteFault;
 pub(crate) use site::fill;
 pub(crate) use site::has_stale_names;
-pub use site::SiteFault;
 pub use wire::WireFault;
 pub(crate) use wire::{FramesOf, REPEATED};
 

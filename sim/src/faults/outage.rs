@@ -5,11 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::message::record::{iterate, BodyCrc, BODY_CRC_AT};
-use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC};
+use metaq::proto::message::record::{BODY_CRC_AT, BodyCrc, iterate};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC, is_system_topic};
 use serde::{Deserialize, Serialize};
 
-use super::{data, Draw, Fault, Harm, Kind};
+use super::{Draw, Fault, Harm, Kind, data};
 use crate::disk::disk_of;
 use crate::trace::What;
 use crate::well_known::LOG;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{torn_log, Draw, Fault, Harm, Kind};
+use super::{Draw, Fault, Harm, Kind, torn_log};
 use crate::world::World;
 use crate::{marks, sometimes};
 

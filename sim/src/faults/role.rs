@@ -61,7 +61,7 @@ fn holder(operator: &dyn Operator, name: &str) -> Option<NodeId> {
 pub(super) fn cast(fault: &Fault, world: &World, operator: &dyn Operator, here: NodeId) -> Fault {
     fault.with_values(&mut |_, value| {
         let Some(name) = value.as_str().filter(|name| name.starts_with('@')) else { return };
-        let node = if name == HERE { Some(here).filter(|_| here != NodeId::WORLD) } else { holder(operator, name) };
+        let node = if name == HERE { (here != NodeId::WORLD).then_some(here) } else { holder(operator, name) };
         if let Some(node) = node {
             *value = world.name(node).into();
         }

@@ -80,11 +80,7 @@ impl<'a> Draw<'a> {
         let server = self.server();
         let others: Vec<String> = self.roster.all().into_iter().filter(|name| *name != server).collect();
         let other = if others.is_empty() { server.clone() } else { self.random.pick(&others).clone() };
-        if self.random.below(2) == 0 {
-            (server, other)
-        } else {
-            (other, server)
-        }
+        if self.random.below(2) == 0 { (server, other) } else { (other, server) }
     }
 
     /// A duration in microseconds: of any order of magnitude from 1 ms up to `longest_ms`.

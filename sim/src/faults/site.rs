@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::net::shut;
 use super::{Draw, Fault, Harm, Kind};
-use crate::disk::{disk_of, DriveSettings};
+use crate::disk::{DriveSettings, disk_of};
 use crate::marks;
 use crate::net::LinkState;
 use crate::trace::What;
@@ -76,7 +76,7 @@ impl SiteFault {
             // Skip the fault if a server's disk was just wiped: host names have to resolve correctly while a node joins
             // the cluster with an empty data folder (docs/limits.md).
             SiteFault::StaleNames { .. } if servers().into_iter().any(|node| was_just_emptied(world, node)) => {
-                return false
+                return false;
             }
             SiteFault::StaleNames { restart, .. } => {
                 // If there are no `ns-` machines, the NameServers run on the machines of the first replica group.

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::message::{parse, BodyCrc, Parsed};
+use metaq::proto::message::{BodyCrc, Parsed, parse};
 
-use crate::disk::{disk_of, Choose, Drive};
+use crate::disk::{Choose, Drive, disk_of};
 use crate::well_known::STORE;
 use crate::world::{NodeId, World};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metaq::proto::message::names::{dlq_topic, retry_topic};
 use metaq::proto::message::properties::{REAL_TOPIC, TIMER_DEL_UNIQKEY, UNIQ_KEY};
-use metaq::proto::message::system::{is_system_topic, SCHEDULE_TOPIC, TIMER_TOPIC};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC, is_system_topic};
 
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Timed};
@@ -76,11 +76,7 @@ impl<'a> Records<'a> {
 
 /// The topic in which consumers get a record's message, now or after its delay.
 fn real_topic(record: &Record) -> &str {
-    if record.waits() {
-        record.property(REAL_TOPIC).unwrap_or(&record.topic)
-    } else {
-        &record.topic
-    }
+    if record.waits() { record.property(REAL_TOPIC).unwrap_or(&record.topic) } else { &record.topic }
 }
 
 fn is_recall(record: &Record) -> bool {

@@ -1,7 +1,7 @@
 //! Checks that a slave's commit log equals its master's, byte for byte.
 
 use metaq::proto::message::parse;
-use metaq::proto::message::record::{BodyCrc, Parsed, BLANK_SIZE};
+use metaq::proto::message::record::{BLANK_SIZE, BodyCrc, Parsed};
 
 use crate::commit_log::Segments;
 

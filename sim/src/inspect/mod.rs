@@ -20,12 +20,12 @@ mod stores;
 mod tables;
 
 pub(crate) use deliveries::PUNCTUAL;
-pub(crate) use durability::{at_risk, without_lost, Records, DURABLE_FIRST};
-pub use expiry::{only_oldest_expire, OLDEST_GO};
+pub(crate) use durability::{DURABLE_FIRST, Records, at_risk, without_lost};
+pub use expiry::{OLDEST_GO, only_oldest_expire};
 pub use holdings::Holdings;
 pub use lives::Lives;
 pub use logs::same_log;
-pub use lookups::{Lookups, Record, Sight, LOOKED_UP};
+pub use lookups::{LOOKED_UP, Lookups, Record, Sight};
 pub use masters::{Masters, Term};
 pub use owners::Ownership;
 pub use removed_queues::only_in_read_queues;
@@ -39,7 +39,7 @@ use std::time::Duration;
 use crate::checkers::follow;
 use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_share_log};
 use crate::history::{Event, Queue, Timed};
-use crate::plan::{broker_name, Plan, Work};
+use crate::plan::{Plan, Work, broker_name};
 use crate::trace::What;
 use crate::world::{NodeId, Verdict, World};
 

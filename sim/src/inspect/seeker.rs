@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use metaq::proto::message::properties;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::requests::{BoundaryType, QueryMessage, SearchOffsetByTimestamp, ViewMessageById};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
-use super::{Lookups, Record, Sight, LOOKED_UP};
+use super::{LOOKED_UP, Lookups, Record, Sight};
 use crate::checkers::Violation;
-use crate::client::{pull, requests, Remote, CALL_LIMIT, SUBSCRIPTION};
+use crate::client::{CALL_LIMIT, Remote, SUBSCRIPTION, pull, requests};
 use crate::exemptions::may_be_corrupt;
 use crate::history::Queue;
 use crate::random::Stream;

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::env::Disk;
-use metaq::store::check::{check_store, CheckOptions, Severity};
+use metaq::store::check::{CheckOptions, Severity, check_store};
 
 use crate::checkers::Violation;
 use crate::cluster::STOP_LIMIT;
-use crate::disk::{disk_of, DriveSettings};
+use crate::disk::{DriveSettings, disk_of};
 use crate::plan::Plan;
 use crate::sometimes;
 use crate::well_known::STORE;

@@ -1,6 +1,6 @@
 //! Reads a broker's record of changes, which lists the administrative requests that it has executed.
 
-use metaq::proto::remoting::{own_request, Command};
+use metaq::proto::remoting::{Command, own_request};
 use serde_json::Value;
 
 /// A broker's audit log of the administrative requests that it has executed, from the response to [`list`].

@@ -13,7 +13,7 @@ use crate::draft::Draft;
 use crate::faults::{Fault, ProcessFault};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::stage::{begin_faults, Stage};
+use crate::stage::{Stage, begin_faults};
 use crate::triggers::{Moment, Trigger};
 use crate::world::{NodeId, World};
 

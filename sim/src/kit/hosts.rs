@@ -6,19 +6,19 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures::future::{select, Either};
 use futures::FutureExt;
+use futures::future::{Either, select};
+use metaq::HealthProbe;
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
-use metaq::HealthProbe;
 
 use crate::checkers::Violation;
 use crate::cluster::STOP_LIMIT;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::random::SimRng;
 use crate::security;
 use crate::well_known::{BROKER_PORT, GRPC_PORT, NAMESERVER_PORT};

@@ -2,10 +2,10 @@
 
 use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::message::properties::{self, INNER_MULTI_QUEUE_OFFSET};
-use metaq::proto::message::{parse, BodyCrc, Parsed};
+use metaq::proto::message::{BodyCrc, Parsed, parse};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request};
+use serde_json::{Value, json};
 
 use crate::client::requests::{self, Pull, SendMessage};
 use crate::payload::{body_of, message_of};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use metaq::proto::message::record::{iterate, BodyCrc, RecordView};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::message::record::{BodyCrc, RecordView, iterate};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::checkers::Violation;
-use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{Pull, SendMessage};
 use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{Fault, ProcessFault};
 use crate::payload::body_of;

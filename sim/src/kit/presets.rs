@@ -4,11 +4,11 @@
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::draft::Draft;
-use crate::faults::{outage, role, DiskFate, End};
+use crate::faults::{DiskFate, End, outage, role};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
-use crate::workload::generated::Choice;
 use crate::workload::CHANGED;
+use crate::workload::generated::Choice;
 
 /// The coverage point that a run of randomly generated operations reaches once the cluster's whole state has been
 /// compared with the model's.

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use metaq::proto::body::{
-    from_slice, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfigSerializeWrapper, from_slice,
 };
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::replication::slaves::{all_offsets, ask};
 use crate::client::requests;

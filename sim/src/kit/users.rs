@@ -1,7 +1,7 @@
 //! The requests that change users and their rights.
 
-use metaq::proto::remoting::{request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request};
+use serde_json::{Value, json};
 
 use crate::security::secret_of;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::Process;
 use crate::trace::What;
-use crate::world::{NodeId, World, PAUSED, REFUSED};
+use crate::world::{NodeId, PAUSED, REFUSED, World};
 
 /// When one process had fsyncs or file allocations in progress.
 #[derive(Clone, Debug, Default)]

@@ -22,7 +22,7 @@ use std::time::Duration;
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{Env, Millis};
 use metaq::proto::message::properties;
-use metaq::proto::message::record::{parse, BodyCrc, Parsed, RecordView, BLANK_SIZE, MAGIC_AT, MAGIC_BLANK};
+use metaq::proto::message::record::{BLANK_SIZE, BodyCrc, MAGIC_AT, MAGIC_BLANK, Parsed, RecordView, parse};
 use metaq::proto::message::seal;
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 

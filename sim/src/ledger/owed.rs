@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use metaq::proto::message::properties::{TIMER_DEL_UNIQKEY, UNIQ_KEY};
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
 
 use super::{Ledger, Record};

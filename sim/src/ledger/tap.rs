@@ -4,12 +4,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, MutexGuard};
 
-use futures::future::BoxFuture;
 use futures::TryFutureExt;
+use futures::future::BoxFuture;
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 
-use super::{closed, Ledger, Process, Record};
+use super::{Ledger, Process, Record, closed};
 use crate::clock::Oscillator;
 use crate::disk::Drive;
 use crate::exemptions::may_be_corrupt;

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use metaq::config::broker::{BrokerRole, FlushDiskType};
 use metaq::env::{Metadata, Millis, Space};
-use metaq::proto::body::{from_slice, DelayOffsetSerializeWrapper};
+use metaq::proto::body::{DelayOffsetSerializeWrapper, from_slice};
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+use metaq::store::CQ_UNIT_SIZE;
 use metaq::store::checkpoint::Checkpoint;
 use metaq::store::snapshot::{self, Kind};
-use metaq::store::timer::{Unit, UNIT_SIZE};
-use metaq::store::CQ_UNIT_SIZE;
+use metaq::store::timer::{UNIT_SIZE, Unit};
 
 use super::tap::Tap;
 use super::{Ledger, Record};
@@ -151,8 +151,8 @@ impl Ledger {
     /// Checks the entries just written to the timer log at `position`: none may mark a message as delivered before its
     /// copy is durable.
     pub(super) fn on_timer_units(&mut self, position: u64, bytes: &[u8]) -> Verdict {
-        for (index, unit) in bytes.chunks_exact(UNIT_SIZE).enumerate() {
-            let (done_second, done_below) = match unit.first_chunk().and_then(Unit::decode) {
+        for (index, unit) in bytes.as_chunks::<UNIT_SIZE>().0.iter().enumerate() {
+            let (done_second, done_below) = match Unit::decode(unit) {
                 Some(Unit::Done { second, through, .. }) => (Some(second), through.0 + 1),
                 Some(Unit::Trimmed { below, .. }) => (None, below.0),
                 Some(Unit::Pending(pending)) => {

@@ -143,11 +143,7 @@ impl Way {
 
     /// The receive window: a write blocks once this many bytes are in flight or unread at the receiver.
     pub(super) fn window(&self) -> u64 {
-        if self.window == 0 {
-            WINDOW
-        } else {
-            self.window
-        }
+        if self.window == 0 { WINDOW } else { self.window }
     }
 
     /// Queues a segment, which arrives no earlier than those already in flight.

@@ -14,8 +14,8 @@ use super::connection::{Connection, End, Socket, WINDOW};
 use super::faults::{Barred, PortFilter};
 use super::network::{Network, Port};
 use crate::marks;
-use crate::trace::tap::{self, Observed};
 use crate::trace::What;
+use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId};
 
 /// The first delay before a SYN is retransmitted. It doubles with each further attempt.

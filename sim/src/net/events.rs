@@ -4,12 +4,12 @@ use std::io;
 use std::time::Duration;
 
 use super::connection::{
-    AckTiming, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, RETRANSMIT_MAX, RETRANSMIT_MIN, UNACKED_TIMEOUT,
+    ACKNOWLEDGE_AFTER, AckTiming, RETRANSMIT_MAX, RETRANSMIT_MIN, Segment, Socket, UNACKED_TIMEOUT, WayId,
 };
 use super::link::LinkState;
 use super::network::{Inner, Network};
 use crate::marks;
-use crate::trace::{tap, What};
+use crate::trace::{What, tap};
 
 /// The longest segment that passes a link that loses large packets.
 const SMALL_PACKET_BYTES: u64 = 1_400;

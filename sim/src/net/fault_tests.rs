@@ -4,9 +4,9 @@ use std::io;
 use std::time::Duration;
 
 use metaq::env::Stream;
-use metaq::proto::remoting::{frame, request, Command, Serialization};
+use metaq::proto::remoting::{Command, Serialization, frame, request};
 
-use super::tests::{connect_error, connected_test, nodes, within, PORT};
+use super::tests::{PORT, connect_error, connected_test, nodes, within};
 use super::{Barred, FrameFault, FrameRule, Frames, LinkSettings, Shape, Spread};
 use crate::testing::{read, read_all, simulate, write};
 

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::connection::{Segment, Socket, WayId, WINDOW};
+use super::connection::{Segment, Socket, WINDOW, WayId};
 use super::frames::{FrameFault, FrameRule, Piece};
 use super::link::{LinkSettings, LinkState};
 use super::names::NameFaults;
 use super::network::{Inner, Network};
 use crate::marks;
-use crate::trace::{tap, What};
+use crate::trace::{What, tap};
 use crate::world::NodeId;
 
 /// The default accept backlog of a port. Further SYNs are dropped.

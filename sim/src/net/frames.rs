@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use metaq::proto::remoting::{frame, own_request, request, Head};
+use metaq::proto::remoting::{Head, frame, own_request, request};
 
 use crate::random::Stream;
 use crate::world::NodeId;

@@ -76,10 +76,10 @@ impl Inner {
 mod tests {
     use std::sync::Arc;
 
-    use metaq::actors::net::{connect, NoRequests};
+    use metaq::actors::net::{NoRequests, connect};
     use metaq::env::Env;
 
-    use super::super::tests::{nodes, PORT};
+    use super::super::tests::{PORT, nodes};
     use super::*;
     use crate::testing::simulate;
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{is_default, Script};
+use super::{Script, is_default};
 
 /// A workload: one way of using a cluster. Each uses separate topics, and has checkers for its results.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use super::log_index::{segments, LogIndex, Stored};
+use super::log_index::{LogIndex, Stored, segments};
 use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::trace::What;

@@ -8,7 +8,7 @@ use crate::history::Message;
 use crate::report::numbers;
 use crate::stage::failover::steps::ELECTED;
 use crate::trace::{Recording, What};
-use crate::transcript::{messages_of, strikes, Strike, Transcript};
+use crate::transcript::{Strike, Transcript, messages_of, strikes};
 
 const MESSAGES_MAX: usize = 2;
 /// The maximum number of events shown for each message.

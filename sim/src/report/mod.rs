@@ -11,7 +11,7 @@ use std::time::Duration;
 use metaq::env::Canary;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::matters::{matters, Matters};
+pub(crate) use self::matters::{Matters, matters};
 use crate::marks;
 use crate::plan::{Client, Plan};
 use crate::runner::Outcome;
@@ -127,11 +127,7 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
 /// The command that starts this build of the simulator.
 pub fn program() -> &'static str {
     let is_optimized = std::env::current_exe().is_ok_and(|path| path.parent().is_some_and(|it| it.ends_with("sweep")));
-    if is_optimized {
-        "cargo sim"
-    } else {
-        "cargo run -p sim --"
-    }
+    if is_optimized { "cargo sim" } else { "cargo run -p sim --" }
 }
 
 /// Formats planted bugs as `--canary` flags for a command line.

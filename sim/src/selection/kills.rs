@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{bail, Context};
+use anyhow::{Context, bail};
 
-use super::{rows, Run};
+use super::{Run, rows};
 use crate::files;
 
 /// For each run, the number of mutants that it kills and that no cheaper test kills.

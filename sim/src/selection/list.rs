@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anyhow::{bail, Context};
+use anyhow::{Context, bail};
 use serde::{Deserialize, Serialize};
 
 use super::rows;

@@ -8,11 +8,11 @@ use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
 use super::select::seeds_min;
-use super::{Kills, Reach, Run, Tier, SEEDS_FOR_A_MARK};
+use super::{Kills, Reach, Run, SEEDS_FOR_A_MARK, Tier};
 use crate::canaries::Hunt;
-use crate::children::{child, child_of_plan, in_parallel, ChildRun};
+use crate::children::{ChildRun, child, child_of_plan, in_parallel};
 use crate::files;
-use crate::scenarios::{self, Scenario, SUBJECTS};
+use crate::scenarios::{self, SUBJECTS, Scenario};
 
 /// Each scenario is measured with at least 1/`LISTED_SHARE` of the number of seeds that [`SUBJECTS`] gives it.
 const LISTED_SHARE: u64 = 16;

@@ -15,7 +15,7 @@ use anyhow::Context;
 
 pub use kills::Kills;
 pub use list::{List, Run, Tier};
-pub use measure::{measure, measure_for_kills, measure_for_marks, Measured};
+pub use measure::{Measured, measure, measure_for_kills, measure_for_marks};
 pub use reach::{Reach, SEEDS_FOR_A_MARK};
 pub use select::select;
 pub use summary::summary;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use anyhow::{bail, ensure, Context};
+use anyhow::{Context, bail, ensure};
 
 use super::{List, Measured, Run, Tier};
 use crate::{files, marks, scenarios};
@@ -120,7 +120,7 @@ impl fmt::Display for Reach {
 mod tests {
     use super::*;
     use crate::marks::ALL;
-    use crate::selection::{select, Kills};
+    use crate::selection::{Kills, select};
 
     fn three_lines() -> Reach {
         Reach::parse(&format!("{} | quick | ping\n{} | long | calm\n{} | test | lib:a::b", ALL[0], ALL[1], ALL[2]))

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::plan::Plan;
 use crate::report::{commit, flags, matters};
 use crate::runner::Outcome;
 use crate::trace::{Noted, Recording, What};
-use crate::transcript::{lasts_and_machines, replay, Filter, Line, Transcript};
+use crate::transcript::{Filter, Line, Transcript, lasts_and_machines, replay};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");

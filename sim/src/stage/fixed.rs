@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::Stage;
 use crate::bounds::{Bounds, CONSUMER_ROUND, TCP_TIMEOUT};
-use crate::checkers::{delayed_soon, Violation};
+use crate::checkers::{Violation, delayed_soon};
 use crate::cluster::Cluster;
 use crate::exemptions::MovedClocks;
 use crate::faults::{self, ClockFault, Fault};
@@ -16,7 +16,7 @@ use crate::plan::{Client, Plan};
 use crate::routes::routes_are_true;
 use crate::trace::What;
 use crate::triggers;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{NodeId, Verdict, World};
 
 impl Stage {

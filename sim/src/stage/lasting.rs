@@ -5,13 +5,13 @@ use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::actors::failover::Phase as MemberPhase;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::Stage;
 use crate::checkers::Violation;
-use crate::client::requests::SendMessage;
 use crate::client::Remote;
-use crate::faults::{role, DiskFate, Fault, GroupFault, OutageFault};
+use crate::client::requests::SendMessage;
+use crate::faults::{DiskFate, Fault, GroupFault, OutageFault, role};
 use crate::manual::RECOVERY;
 use crate::payload::body_of;
 use crate::plan::Phase;
@@ -116,7 +116,7 @@ impl Stage {
                 Some(answer) if codes.contains(&answer.code) => return Ok(answer),
                 // The request creates a user, and an earlier attempt, whose response was lost, has already succeeded.
                 Some(answer) if answer.remark.as_ref().is_some_and(|it| it.ends_with("exists already")) => {
-                    return Ok(answer)
+                    return Ok(answer);
                 }
                 last if self.world.now() > deadline => {
                     let describe =

@@ -63,7 +63,7 @@ impl Rolling {
 }
 
 /// The numeric arguments of an event. Few events have more than four.
-pub type Numbers = SmallVec<[u64; 4]>;
+pub type Numbers = SmallVec<u64, 4>;
 
 /// One recorded event of a run.
 #[derive(Clone, Debug)]

@@ -1,8 +1,8 @@
 //! Formats each recorded event as text.
 
-use super::storage::short;
 use super::Kind::{self, Client, Disk, Fault, Net, Other};
-use super::{faults, fill, span, Transcript};
+use super::storage::short;
+use super::{Transcript, faults, fill, span};
 use crate::disk::DriveSettings;
 use crate::history::Message;
 use crate::net::request_name;

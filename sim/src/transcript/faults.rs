@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::{events, fill, span, Kind};
+use super::{Kind, events, fill, span};
 use crate::faults::Fault;
 use crate::net::request_name;
 use crate::trace::{Noted, Recording, What};

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use metaq::proto::ha::switch::{self, DataHeader, MasterHandshake, SlaveHandshake};
 use metaq::proto::ha::Decoded;
+use metaq::proto::ha::switch::{self, DataHeader, MasterHandshake, SlaveHandshake};
 use metaq::proto::remoting::frame;
 
+use super::Phrase;
 use super::grpc::MessageIds;
 use super::http2::Http2;
 use super::remoting::Exchange;
 use super::storage::Storage;
-use super::Phrase;
 use crate::world::NodeId;
 
 /// The decoder state of all connections of a run.

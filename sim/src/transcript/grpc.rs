@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use metaq::proto::grpc::frame::{decode, Frames, MESSAGE_BYTES_MAX};
-use metaq::proto::grpc::{self, code, Bytes, Method, Resource, Status};
+use metaq::proto::grpc::frame::{Frames, MESSAGE_BYTES_MAX, decode};
+use metaq::proto::grpc::{self, Bytes, Method, Resource, Status, code};
 
 use super::hpack::Header;
-use super::{excerpt, message_in, Phrase};
+use super::{Phrase, excerpt, message_in};
 use crate::history::Message;
 
 /// The simulator's message numbers, by message id and by receipt or recall handle. A client may use these on any

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::Phrase;
 use super::grpc::{Call, MessageIds};
 use super::hpack::Decoder;
-use super::Phrase;
 
 pub(super) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEAD_LEN: usize = 9;

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use events::messages_of;
-pub(crate) use faults::{lasts_and_machines, strikes, Strike};
+pub(crate) use faults::{Strike, lasts_and_machines, strikes};
 pub use filter::Filter;
 
 use crate::faults::Fault;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::message::{batch, properties, sys_flag};
-use metaq::proto::remoting::{request, response, Head, RawFrame};
+use metaq::proto::remoting::{Head, RawFrame, request, response};
 
-use super::{controllers, excerpt, message_in, Phrase};
+use super::{Phrase, controllers, excerpt, message_in};
 use crate::history::Message;
 use crate::net::request_name;
 

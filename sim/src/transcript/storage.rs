@@ -6,9 +6,9 @@ use std::ops::Range;
 use metaq::broker::transaction::named_by_op;
 use metaq::proto::message::record::{self, BodyCrc, RecordView};
 use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
-use metaq::store::timer::{Unit, UNIT_SIZE};
+use metaq::store::timer::{UNIT_SIZE, Unit};
 
-use super::{excerpt, message_in, Phrase};
+use super::{Phrase, excerpt, message_in};
 use crate::history::Message;
 use crate::trace::{Noted, What};
 use crate::world::NodeId;

@@ -6,7 +6,7 @@ use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::timer::{Pending, PendingKind, Unit};
 
 use super::*;
-use crate::faults::{kinds, Draw, Roster};
+use crate::faults::{Draw, Roster, kinds};
 use crate::payload::body_of;
 use crate::random::Stream;
 use crate::trace::{Recording, What};

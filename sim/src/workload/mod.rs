@@ -10,12 +10,12 @@ pub(crate) mod rights;
 mod rules;
 pub(crate) mod tier;
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures::future::select;
 use futures::FutureExt;
+use futures::future::select;
 
 pub(crate) use self::kinds::{prepare, run, validate};
 use crate::checkers::Violation;

@@ -12,7 +12,7 @@ use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::payload::body_of;
 use crate::plan::Phase;
-use crate::replicas::log_index::{segments, LogIndex};
+use crate::replicas::log_index::{LogIndex, segments};
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::well_known::LOG;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use metaq::env::{BuggifySite, Canary, Faults, Point, Threshold};
 use serde::{Deserialize, Serialize};
 
-use super::{current_machine, NodeId};
+use super::{NodeId, current_machine};
 use crate::marks;
 use crate::random::Stream;
 use crate::thresholds::Thresholds;

@@ -16,20 +16,20 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 use madsim::runtime::Handle;
-use metaq::env::{Canary, Env};
 use metaq::PopProbe;
+use metaq::env::{Canary, Env};
 
 pub(crate) use current::current_machine;
-pub use inside::{PointFault, SimFaults};
 pub(crate) use inside::{PAUSED, REFUSED};
+pub use inside::{PointFault, SimFaults};
 pub use verdict::Verdict;
 
 use crate::agenda::{Agenda, Sleep};
 use crate::bucket::SimBucket;
-use crate::clock::{pace_timers, Oscillator, SimClock};
+use crate::clock::{Oscillator, SimClock, pace_timers};
 use crate::disk::{Atlas, Drive, DriveSettings, SimDisk};
 use crate::history::History;
 use crate::net::{LinkSettings, Network, Quality, SimNet};
@@ -65,11 +65,7 @@ impl Life {
 
     /// Returns an error if the process is dead.
     pub fn check(&self) -> io::Result<()> {
-        if self.is_alive() {
-            Ok(())
-        } else {
-            Err(io::Error::new(io::ErrorKind::NotConnected, "this process is dead"))
-        }
+        if self.is_alive() { Ok(()) } else { Err(io::Error::new(io::ErrorKind::NotConnected, "this process is dead")) }
     }
 
     fn end(&self) {

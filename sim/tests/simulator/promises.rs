@@ -7,12 +7,12 @@ use std::sync::Mutex;
 
 use metaq::env::Canary;
 use sim::canaries;
-use sim::children::{child, child_of_plan, in_parallel, ChildRun};
+use sim::children::{ChildRun, child, child_of_plan, in_parallel};
 use sim::files;
 use sim::plan::Plan;
 use sim::scenarios;
-use sim::shrink::{shrink, Effort};
-use sim::workload::generated::{served, UNDRAWN};
+use sim::shrink::{Effort, shrink};
+use sim::workload::generated::{UNDRAWN, served};
 
 use crate::forms::short_or_long;
 

@@ -8,10 +8,10 @@ use crate::actors::log_writer::Durability;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{DueError, DueMessage};
-use crate::env::{pause_point, Canary, Point, Threshold};
+use crate::env::{Canary, Point, Threshold, pause_point};
+use crate::proto::PhysicalOffset;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, RecordView};
-use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, StoreError, Trouble};
 
 /// The size at which a batch of due messages is sent to the log writer. The message that exceeds it ends the batch.

@@ -8,14 +8,14 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::members;
-use crate::actors::state::{as_written, Log, Node};
+use crate::actors::state::{Log, Node, as_written};
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env, Millis};
 use crate::net::{Remote, RemoteLimits};
+use crate::proto::PhysicalOffset;
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::ViewMessageById;
-use crate::proto::remoting::{request, response, Command};
-use crate::proto::PhysicalOffset;
+use crate::proto::remoting::{Command, request, response};
 use crate::store::{Opened, Store};
 
 /// The timeout for fetching a record from another broker.

@@ -10,11 +10,11 @@ use crate::actors::state::{NameServers, Node};
 use crate::config::broker::BrokerConfig;
 use crate::env::Env;
 use crate::maps::CollectMap;
-use crate::net::{connect, NoRequests, OwnedConnection, Remote};
+use crate::net::{NoRequests, OwnedConnection, Remote, connect};
 use crate::proto::body::route::GetBrokerMemberGroupResponseBody;
-use crate::proto::body::{from_slice, HaRuntimeInfo};
+use crate::proto::body::{HaRuntimeInfo, from_slice};
 use crate::proto::remoting::requests::{GetBrokerMemberGroup, Standing};
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::remoting::{Command, own_request, request, response};
 use crate::store::epoch::Lineage;
 
 /// The timeout for connecting to another broker, and for each response. A slower broker counts as absent.

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use futures::future::{select, Either};
-use futures::stream::FuturesUnordered;
 use futures::StreamExt;
+use futures::future::{Either, select};
+use futures::stream::FuturesUnordered;
 
 use super::members::connect_to;
-use super::route_lookup::{ask_all, RouteResponse};
+use super::route_lookup::{RouteResponse, ask_all};
 use crate::actors::state::{Elsewhere, Node, Tables};
 use crate::broker::groups::start::{clock_shift, merged, shifted};
 use crate::env::Millis;
@@ -17,7 +17,7 @@ use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::body::reports::GroupReport;
 use crate::proto::message::system::{AUTO_CREATE_TOPIC, TOOLS_GROUP};
 use crate::proto::remoting::requests::GetGroupReport;
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 /// The time limit for querying all other masters. A consumer waits meanwhile, and clients time out after 3 s.
 const LIMIT: Duration = Duration::from_millis(800);

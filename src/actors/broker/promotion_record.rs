@@ -19,9 +19,9 @@ use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::options::is_slave;
 use crate::broker::role::MASTER_ID;
 use crate::config::broker::{BrokerConfig, BrokerRole};
-use crate::env::{spawn, Disk, Env, OpenMode};
+use crate::env::{Disk, Env, OpenMode, spawn};
 use crate::proto::remoting::requests::Standing;
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 
 /// The timeout of GET_STANDING, which asks another broker for its role.
 const ASK_LIMIT: Duration = Duration::from_secs(1);

@@ -13,7 +13,7 @@ use crate::env::Millis;
 use crate::net::{Remote, RemoteLimits};
 use crate::proto::body::rates::Demands;
 use crate::proto::body::{from_slice, to_vec};
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 use crate::proto::roster::Roster;
 
 const PERIOD: Duration = Duration::from_secs(1);

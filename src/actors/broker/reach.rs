@@ -7,12 +7,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, select, Either};
+use futures::future::{Either, join, select};
 
 use crate::env::Env;
-use crate::net::{connect, CallError, ConnectionHandle, NoRequests};
+use crate::net::{CallError, ConnectionHandle, NoRequests, connect};
 use crate::proto::body::peers::TEST_BYTES;
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 /// The timeout of each test. Linux repeats a lost SYN after 1 s.
 const REACH_LIMIT: Duration = Duration::from_millis(1_500);

@@ -6,8 +6,8 @@ use crate::actors::state::{Log, Node, QueueCache, QueueHandles, Tables};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::DueError;
 use crate::env::Canary;
-use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{BodyCrc, NewRecord, Parsed, RecordView, encode_record, parse};
 use crate::store::{AppendBatch, GroupId, StoreError, TagsCode};
 
 /// Why a message could not be copied.

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use anyhow::{anyhow, bail, Result};
+use anyhow::{Result, anyhow, bail};
 use serde::de::DeserializeOwned;
 
 use crate::actors::state::{NameServers, Node};
 use crate::net::Remote;
-use crate::proto::body::{from_slice, KvTable};
+use crate::proto::body::{KvTable, from_slice};
 use crate::proto::controller::Overview;
 use crate::proto::remoting::requests::GetKvListByNamespace;
-use crate::proto::remoting::{own_request, request, response, version, Command};
-use crate::proto::roster::{self, Roster, KNOWN_NAMES};
+use crate::proto::remoting::{Command, own_request, request, response, version};
+use crate::proto::roster::{self, KNOWN_NAMES, Roster};
 
 /// The cluster's replica groups, with this broker's own, from the first NameServer that responds and is up to date.
 pub(crate) async fn of_own_cluster(node: &Node) -> Result<Roster> {

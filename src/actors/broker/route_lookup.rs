@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 
@@ -11,9 +11,9 @@ use crate::actors::state::{NameServers, Node};
 use crate::nameserver::Sighting;
 use crate::net::Remote;
 use crate::proto::body::route::{CLIENT_SIDE, MAY_BE_STALE, MEMBER_ADDRESSES, SIDE_OF};
-use crate::proto::body::{from_slice, TopicRouteData};
+use crate::proto::body::{TopicRouteData, from_slice};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// How long after connecting a NameServer's routes may be incomplete: it starts empty, and brokers register within this
 /// time.

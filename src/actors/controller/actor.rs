@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::raft::{Consensus, View};
 use super::{Declined, Options};
 use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
-use crate::env::{spawn, ConnectionId, Env, Millis};
+use crate::env::{ConnectionId, Env, Millis, spawn};
 use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
 use crate::proto::standby::{StandbyAnswer, StandbyHeartbeat, StandbyLag};
 
@@ -179,10 +179,11 @@ impl State {
                 let controllers = turn.controllers.to_vec();
                 let answer = answer.map(|answer| StandbyAnswer { controllers, leads: turn.leads, ..answer });
                 let _ = reply.send(answer.map_err(Declined::from));
-                if turn.leads && !self.proposing.contains(STANDBYS) {
-                    if let Some(change) = self.judge.standbys.decide(groups, now) {
-                        self.propose(STANDBYS, change, turn);
-                    }
+                if turn.leads
+                    && !self.proposing.contains(STANDBYS)
+                    && let Some(change) = self.judge.standbys.decide(groups, now)
+                {
+                    self.propose(STANDBYS, change, turn);
                 }
             }
             Message::Applied => {

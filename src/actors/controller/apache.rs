@@ -1,12 +1,12 @@
 //! Serves the controller requests of RocketMQ's `mqadmin`. Those of Apache brokers are refused, because they do not
 //! follow metaq's rules for the in-sync set.
 
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::{ControllerHandle, Declined};
 use crate::maps::CollectMap;
 use crate::proto::controller::{Group, Order, Overview};
-use crate::proto::remoting::{request, response, ExtFields, Response};
+use crate::proto::remoting::{ExtFields, Response, request, response};
 
 /// RocketMQ's response codes.
 const INVALID_REQUEST: i32 = 2005;

@@ -15,19 +15,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use self::actor::{Arguments, ControllerActor, Message, Reports};
+use self::raft::Consensus;
 #[cfg(any(test, fuzzing))]
 #[cfg(feature = "tokio")]
 pub(crate) use self::raft::fuzzing;
-use self::raft::Consensus;
-pub(crate) use self::raft::{address_in_cluster, folder_in, Founding, Setup};
+pub(crate) use self::raft::{Founding, Setup, address_in_cluster, folder_in};
 #[cfg(feature = "operations")]
 pub(crate) use self::raft::{former_groups, has_state, set_state_aside};
 use super::address::{Address, Stopping};
-use crate::controller::{check_size, Change, Ordered, Refusal, Step};
-use crate::env::{spawn_actor, Canaries, Canary, Clock, ConnectionId, Retry};
+use crate::controller::{Change, Ordered, Refusal, Step, check_size};
+use crate::env::{Canaries, Canary, Clock, ConnectionId, Retry, spawn_actor};
 use crate::nameserver::ManagedGroup;
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
 use crate::proto::marks::MissedChange;

@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::raft::Served;
 use super::relay::Relayed;
@@ -16,7 +16,7 @@ use crate::proto::remoting::own_request::{
     CHANGE_CONTROLLERS, CHANGE_GROUP, CONTROLLER_HEARTBEAT, CONTROLLER_RAFT, GET_CONTROLLERS, MARK_CHANGE, ORDER_GROUP,
     STANDBY_HEARTBEAT,
 };
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::{Response, response};
 
 /// Whether requests with this code are for a controller.
 pub(crate) fn handles(code: i32) -> bool {

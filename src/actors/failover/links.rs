@@ -5,17 +5,17 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::actors::by_name;
 use crate::actors::locking::lock;
-use crate::env::{spawn, Canary, Env, Millis, Published, Retry, SKEW_MS_MAX};
+use crate::env::{Canary, Env, Millis, Published, Retry, SKEW_MS_MAX, spawn};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, RELAY};
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 
 /// How long a connection attempt may take, and how late the response to a heartbeat may be.
 const LIMIT: Duration = Duration::from_millis(1_500);

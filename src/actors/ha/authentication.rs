@@ -11,7 +11,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use ring::hmac;
 
@@ -112,8 +112,7 @@ impl SlaveAuthentication {
     }
 }
 
-const NO_MEMBER: &str =
-    "the peer is not authenticated: a slave needs the inner credentials, a certificate of haTrustCertPath, or an address in \
+const NO_MEMBER: &str = "the peer is not authenticated: a slave needs the inner credentials, a certificate of haTrustCertPath, or an address in \
                          haAllowedAddresses";
 
 /// A slave's stream to its master. It handles a challenge, if one comes, transparently to the caller.
@@ -167,7 +166,7 @@ impl Stream for Proving {
                         None => {
                             return Poll::Ready(Err(refusal(
                                 "the master serves only authenticated slaves; set the inner credentials",
-                            )))
+                            )));
                         }
                     };
                 }

@@ -3,9 +3,9 @@
 use std::sync::{Mutex, PoisonError};
 
 use crate::env::Millis;
-use crate::proto::message::parse;
-use crate::proto::message::record::{BodyCrc, BODY_CRC_AT, PHYSICAL_OFFSET_AT};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::parse;
+use crate::proto::message::record::{BODY_CRC_AT, BodyCrc, PHYSICAL_OFFSET_AT};
 
 /// How long a slave waits for the master to repair a corrupt record from another replica. After that it copies the
 /// corrupt bytes as they are.

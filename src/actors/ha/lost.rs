@@ -5,9 +5,9 @@ use std::sync::atomic::Ordering;
 use super::master_link::MasterLink;
 use super::replica::{End, Following};
 use crate::proto::ha::switch::MasterHandshake;
+use crate::store::StoreOptions;
 use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
-use crate::store::StoreOptions;
 
 impl Following {
     /// Downloads from the master the oldest segments, which this slave's disk has lost. Call it after the two logs were

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::session::{End, Session};
 use super::HaState;
-use crate::env::{spawn, spawn_actor, Listener, LogLimit, Millis, Pass, Stream};
+use super::session::{End, Session};
+use crate::env::{Listener, LogLimit, Millis, Pass, Stream, spawn, spawn_actor};
 use crate::ha::link::Link;
 use crate::net::admission;
 

@@ -6,19 +6,19 @@ use std::io;
 use std::pin::pin;
 use std::task::{Context, Poll};
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
+use super::FollowState;
 use super::alarm::Alarm;
 use super::damage::next_record;
-use super::replica::{End, Following, CONNECT_LIMIT};
-use super::FollowState;
+use super::replica::{CONNECT_LIMIT, End, Following};
 use crate::actors::log_writer::Change;
 use crate::env::{Canary, Stream};
-use crate::ha::follower::{FollowError, Follower, Protocol, GATHERED_BYTES};
-use crate::ha::part_buffer::PartBuffer;
 use crate::ha::Pulse;
-use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
+use crate::ha::follower::{FollowError, Follower, GATHERED_BYTES, Protocol};
+use crate::ha::part_buffer::PartBuffer;
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::store::epoch::Epochs;
 use crate::store::fetched::Fetched;
 use crate::store::{FlushMode, ReplicateError, Split};

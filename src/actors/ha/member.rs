@@ -8,8 +8,8 @@ use tokio::sync::Notify;
 use super::{HaState, StandbyCopy};
 use crate::actors::locking::lock;
 use crate::env::Millis;
-use crate::proto::ha::member::Hello;
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::member::Hello;
 use crate::store::epoch::Epochs;
 
 /// The parameters from the controllers that a slave needs to follow an elected master.

@@ -4,19 +4,19 @@ use std::io;
 use std::sync::Arc;
 
 use super::master_link::{Compared, MasterLink};
-use super::replica::{End, Following, CONNECT_LIMIT};
+use super::replica::{CONNECT_LIMIT, End, Following};
 use crate::actors::log_writer::Change;
 use crate::config::broker::SEGMENT_SIZE_KEY;
 use crate::config::properties;
 use crate::env::Canary;
 use crate::ha::follower::Protocol;
-use crate::net::{connect, NoRequests, OwnedConnection};
-use crate::proto::body::{from_slice, KvTable};
-use crate::proto::ha::switch::{Epoch, MasterHandshake};
-use crate::proto::remoting::{request, response, Command};
+use crate::net::{NoRequests, OwnedConnection, connect};
 use crate::proto::PhysicalOffset;
+use crate::proto::body::{KvTable, from_slice};
+use crate::proto::ha::switch::{Epoch, MasterHandshake};
+use crate::proto::remoting::{Command, request, response};
 use crate::store::epoch::{Epochs, Parting};
-use crate::store::{segment_size, StoreError};
+use crate::store::{StoreError, segment_size};
 
 /// Bytes at the end of a log without epochs that are compared with the master's.
 const COMPARED_BYTES: u64 = 64 << 10;
@@ -40,8 +40,12 @@ impl Following {
             Parting::At(_) if epochs.last().is_none() && end.0 > 0 => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.truncate_to(at, &master.epochs).await {
                 // The logs share nothing, and no election forced by an operator has allowed discarding this one.
-                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
-                Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
+                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => {
+                    Err(self.foreign())
+                }
+                Err(End::Store(StoreError::Confirmed { .. }))
+                    if epochs.up_to(end).left_behind_by(&master.into()).is_some() =>
+                {
                     crate::sometimes!("a running slave had confirmed messages that a promotion left behind");
                     self.ha.set_left_behind(at);
                     Err(End::Refused(format!(

@@ -7,8 +7,8 @@
 //! that does not speak it, the task falls back to DefaultHA ([`Protocol::Plain`]).
 
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use super::damage::MasterCorruption;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState, SettingsCopy};
 use crate::actors::log_writer::{Change, LogWriterHandle};
-use crate::env::{spawn, spawn_actor, Canary, Millis, Retry};
+use crate::env::{Canary, Millis, Retry, spawn, spawn_actor};
 use crate::ha::follower::{FollowError, Protocol};
 use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
@@ -352,11 +352,7 @@ impl Following {
         let mut seen = 0;
         std::future::poll_fn(|cx| {
             while self.ha.signal().poll_changed(&mut seen, cx).is_ready() {}
-            if holds() {
-                Poll::Ready(())
-            } else {
-                Poll::Pending
-            }
+            if holds() { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }

@@ -5,20 +5,20 @@ use std::borrow::Cow;
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
-use super::alarm::Alarm;
 use super::HaState;
-use crate::env::{isolate_connection, offload, Millis, Stream};
+use super::alarm::Alarm;
+use crate::env::{Millis, Stream, isolate_connection, offload};
+use crate::ha::Pulse;
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
-use crate::ha::Pulse;
 use crate::net::EntranceError;
-use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
+use crate::proto::ha::member::{HELLO_LEN, Hello, MAGIC};
 use crate::proto::standby::STANDBY_IDS_FROM;
-use crate::proto::{foreign, PhysicalOffset};
+use crate::proto::{PhysicalOffset, foreign};
 use crate::store::StoreError;
 
 /// Frames are batched for one socket write until they reach this size.
@@ -123,10 +123,10 @@ impl Session {
             self.note_slave();
             // Close a connection that a newer one has replaced: its acknowledgements would never count again. DefaultHA
             // slaves send no id, so those of one host cannot be told apart, and are all served.
-            if let Some(slave @ SlaveId::Broker(id)) = self.slave {
-                if !self.ha.quorum().is_current(slave, self.number) {
-                    return Err(End::Replaced { id });
-                }
+            if let Some(slave @ SlaveId::Broker(id)) = self.slave
+                && !self.ha.quorum().is_current(slave, self.number)
+            {
+                return Err(End::Replaced { id });
             }
             self.gather(now).await?;
             alarm.set(&*self.ha.env().clock, now, self.link.wake_at());

@@ -8,14 +8,14 @@ use super::member::MemberState;
 use super::{HaOptions, LogSignal, Quorum, SlaveAuthentication};
 use crate::broker::role::Role;
 use crate::env::{Canary, Env, Stream};
-use crate::ha::replicas::SlaveView;
 use crate::ha::LogView;
+use crate::ha::replicas::SlaveView;
 use crate::net::EntranceError;
-use crate::proto::ha::switch::Epoch;
 use crate::proto::PhysicalOffset;
+use crate::proto::ha::switch::Epoch;
+use crate::store::Store;
 use crate::store::config_file::ConfigSaveError;
 use crate::store::epoch::{EpochFile, Epochs};
-use crate::store::Store;
 
 /// The state of a slave's replication from its master.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -318,11 +318,7 @@ impl LogView for HaState {
 }
 
 fn fixed_role(slave: bool) -> Role {
-    if slave {
-        Role::slave(1)
-    } else {
-        Role::master()
-    }
+    if slave { Role::slave(1) } else { Role::master() }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -5,8 +5,8 @@ use tokio::sync::oneshot;
 
 use super::{LogMessage, State};
 use crate::ha::part_buffer::PartBuffer;
-use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
+use crate::proto::body::ExpiredQueues;
 use crate::store::{FlushMode, LogWriter, ReplicateError, Split, StoreError};
 
 /// A request to append bytes of the master's log.

@@ -9,12 +9,12 @@ use tokio::sync::oneshot;
 use super::following::{Change, Replicate, Replicated};
 use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
 use super::timing::Timing;
-use super::{lock, Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum};
+use super::{Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum, lock};
 use crate::broker::admin::statistics::Histogram;
-use crate::env::{spawn_actor, Canaries, Env, Point};
+use crate::env::{Canaries, Env, Point, spawn_actor};
 use crate::ha::part_buffer::PartBuffer;
-use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
+use crate::proto::body::ExpiredQueues;
 use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, Refusal, Split, StoreError};
 
 /// A batch that waits to be written.

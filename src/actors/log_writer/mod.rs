@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
-use crate::env::{spawn, BuggifySite, Canary, Env, Millis};
+use crate::env::{BuggifySite, Canary, Env, Millis, spawn};
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::{lite, patch_offsets, seal};
 use crate::store::{

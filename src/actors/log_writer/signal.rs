@@ -4,7 +4,7 @@
 use std::sync::{Arc, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-use crate::sync::{fence, AtomicBool, AtomicU64, Mutex, Ordering};
+use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering, fence};
 
 /// Wakes the tasks that wait for the log to grow. Cheap to clone.
 #[derive(Clone, Default)]

@@ -9,9 +9,9 @@ use std::time::Duration;
 use ractor::ActorRef;
 use tokio::sync::mpsc;
 
-use super::timing::Timing;
 use super::LogMessage;
-use crate::env::{spawn, BoxFuture, BuggifySite, Env};
+use super::timing::Timing;
+use crate::env::{BoxFuture, BuggifySite, Env, spawn};
 use crate::store::SyncDone;
 
 /// An fsync from [`LogWriter::start_sync`](crate::store::LogWriter::start_sync).

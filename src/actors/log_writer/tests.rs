@@ -5,8 +5,8 @@ use tempfile::TempDir;
 use super::*;
 use crate::env::real;
 use crate::ha::replicas::Needed;
-use crate::proto::message::{encode_record, NewRecord};
-use crate::store::{open, Opened, Refusal, Store, StoreOptions, TagsCode};
+use crate::proto::message::{NewRecord, encode_record};
+use crate::store::{Opened, Refusal, Store, StoreOptions, TagsCode, open};
 
 const TOPIC: &str = "Orders";
 

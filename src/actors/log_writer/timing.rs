@@ -1,7 +1,7 @@
 //! The log writer's timeouts and flush interval, which can change at run time, and its histogram of fsync latencies.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::LogWriterOptions;

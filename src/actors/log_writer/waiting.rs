@@ -152,11 +152,7 @@ impl State {
 
     /// The position up to which the log is replicated; `u64::MAX` if sends do not wait for slaves.
     pub(super) fn quorum_position(&self) -> u64 {
-        if self.quorum.waits() {
-            self.quorum.replicated().unwrap_or(0)
-        } else {
-            u64::MAX
-        }
+        if self.quorum.waits() { self.quorum.replicated().unwrap_or(0) } else { u64::MAX }
     }
 
     /// At a master: advances the confirmed position to what is replicated, and replies to the batches below it.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 
 use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
@@ -11,7 +11,7 @@ use crate::config::nameserver::NameServerSettings;
 use crate::env::{Disk, Env, FileLock};
 use crate::nameserver::{Effect, KvConfig};
 use crate::proto::body::config_files::from_file;
-use crate::store::config_file::{sync_names, ConfigFile, Loaded};
+use crate::store::config_file::{ConfigFile, Loaded, sync_names};
 
 /// The size limit of the KV config file.
 const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;

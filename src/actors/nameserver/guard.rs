@@ -10,16 +10,16 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::Semaphore;
 
-use crate::access::requests::{describe_change, needs, LAST_RESORT};
+use crate::access::requests::{LAST_RESORT, describe_change, needs};
 use crate::access::{Denied, Rules, Source};
 use crate::actors::controller::ControllerHandle;
 use crate::actors::security::{AuditLog, Members, Security};
 use crate::env::Env;
-use crate::net::{connect, NoRequests, OwnedConnection};
-use crate::proto::body::{from_slice, ClusterInfo};
+use crate::net::{NoRequests, OwnedConnection, connect};
+use crate::proto::body::{ClusterInfo, from_slice};
 use crate::proto::remoting::requests::CheckAccess;
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{own_request, response, Command, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{Command, Head, RawFrame, Response, Serialization, own_request, response};
 
 /// Limits on access checks at brokers: concurrent checks, brokers asked in each, and the time to connect or respond.
 const CHECKS_MAX: usize = 16;

@@ -31,7 +31,7 @@ use crate::broker::flow::Permit;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
-use crate::env::{spawn, spawn_actor, Canary, ConnectionId, Env, Millis, TaskScope};
+use crate::env::{Canary, ConnectionId, Env, Millis, TaskScope, spawn, spawn_actor};
 use crate::nameserver::ClientSides;
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
@@ -40,7 +40,7 @@ use crate::proto::body::route::{CLIENT_SIDE, SIDE_OF};
 use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
-use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
+use crate::proto::remoting::{Command, Head, Response, Serialization, request, response};
 use crate::proto::standby::StandbyStatus;
 
 /// While the budget for unwritten responses is exhausted, a response above this size is replaced by SYSTEM_BUSY.

@@ -14,18 +14,18 @@ use super::shedder::Shedder;
 use super::{NameServerMessage, Reply, Request, StandbySource};
 use crate::access::requests::is_between_servers;
 use crate::actors::controller::apache;
-use crate::actors::controller::{service as controller_service, ControllerHandle};
+use crate::actors::controller::{ControllerHandle, service as controller_service};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::config::broker::budgets::fitted;
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
-use crate::nameserver::{Freshness, Side, GROUP_ID};
+use crate::nameserver::{Freshness, GROUP_ID, Side};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::{peers, to_vec};
 use crate::proto::controller::RELAY;
 use crate::proto::remoting::{
-    encode_response, own_request, request, response, Head, RawFrame, Response, Serialization,
+    Head, RawFrame, Response, Serialization, encode_response, own_request, request, response,
 };
 
 /// The limit on request bytes in flight over all connections. It is large because a broker registers all its topics in

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::actors::controller::ControllerHandle;
 use crate::actors::locking::lock;
-use crate::env::{spawn, Canary, ConnectionId, Env};
+use crate::env::{Canary, ConnectionId, Env, spawn};
 use crate::nameserver::{Freshness, Shedding};
 use crate::net::ConnectionHandle;
 use crate::proto::remoting::Head;

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use super::Saved;
 use crate::env::{Canary, Env, Threshold};
 use crate::proto::body::config_files::ConfigFile as Content;
-use crate::proto::body::{from_slice, to_vec, DataVersion};
+use crate::proto::body::{DataVersion, from_slice, to_vec};
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 
 /// The journal size above which the file of a small table is rewritten.
@@ -109,11 +109,11 @@ impl Saved {
         table: impl Fn() -> L,
     ) -> Result<(), String> {
         let due = self.changes_due(&*table());
-        if let (Some((follows, changes, count)), Some(journal)) = (due, &mut self.journal) {
-            if journal.file.add(follows, changes).await.is_ok() {
-                journal.saved = count;
-                return Ok(());
-            }
+        if let (Some((follows, changes, count)), Some(journal)) = (due, &mut self.journal)
+            && journal.file.add(follows, changes).await.is_ok()
+        {
+            journal.saved = count;
+            return Ok(());
         }
         self.save_table(table).await
     }
@@ -177,8 +177,8 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::broker::topics::{TopicRules, TopicTable};
     use crate::broker::Effect;
+    use crate::broker::topics::{TopicRules, TopicTable};
     use crate::env::real::{self, block_on};
     use crate::env::{Millis, OpenMode};
     use crate::proto::body::TopicConfig;

@@ -7,7 +7,7 @@ use crate::broker::groups::GroupTable;
 use crate::broker::topics::TopicTable;
 use crate::env::Canary;
 use crate::proto::body::group_history::{StartChange, StoredGroups};
-use crate::proto::body::{from_slice, to_vec, DataVersion, TopicConfigSerializeWrapper};
+use crate::proto::body::{DataVersion, TopicConfigSerializeWrapper, from_slice, to_vec};
 use crate::store::config_journal::Change;
 
 impl Journaled for TopicTable {
@@ -103,8 +103,8 @@ impl Journaled for GroupTable {
 mod tests {
     use super::*;
     use crate::env::Millis;
-    use crate::proto::body::group_history::{GroupEntry, GroupHistory};
     use crate::proto::body::SubscriptionGroupConfig;
+    use crate::proto::body::group_history::{GroupEntry, GroupHistory};
 
     #[test]
     fn a_replayed_group_keeps_no_ban_and_no_idle_time_that_it_no_longer_has() {

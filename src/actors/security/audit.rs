@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::refused::RefusedConsumers;
-use crate::access::{shown, Denied, Need, Source};
+use crate::access::{Denied, Need, Source, shown};
 use crate::env::{Clock, LogLimit, Millis, Pass};
 use crate::proto::body::changes::RecordedChange;
-use crate::proto::remoting::{own_request, request, Reason};
+use crate::proto::remoting::{Reason, own_request, request};
 
 /// The tracing target of audit lines, for filtering with `METAQ_LOG`.
 const TARGET: &str = "metaq::audit_log";

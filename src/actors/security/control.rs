@@ -5,13 +5,13 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use super::{AuditLog, Members, Security};
-use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, Usage, Withheld, TABLE_BYTES_MAX};
+use crate::access::{ChangeError, Mode, PlainAcl, Rules, TABLE_BYTES_MAX, Table, Usage, Withheld};
 use crate::config::security::AccessConfig;
-use crate::env::{invariant, spawn, Canary, Changes, Env, Published};
-use crate::net::reload::{follow_files, Files};
+use crate::env::{Canary, Changes, Env, Published, invariant, spawn};
+use crate::net::reload::{Files, follow_files};
 use crate::store::private_file;
 
 /// Where a slave forwards requests that change users.

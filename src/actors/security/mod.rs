@@ -7,15 +7,15 @@ mod refused;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 pub(crate) use self::audit::AuditLog;
 pub(crate) use self::control::{AccessControl, Snapshot, Upstream};
 use super::settings_file::SettingsFile;
-use crate::config::security::{inner_credentials, SecurityConfig, APACHE_TLS_FILE};
+use crate::config::security::{APACHE_TLS_FILE, SecurityConfig, inner_credentials};
 use crate::env::{Changes, Credentials, Env, Published};
-use crate::net::reload::{follow_files, Files};
-use crate::net::tls::{self, self_signed, ClientAuth, Connector, KeyFiles, ServerTls};
+use crate::net::reload::{Files, follow_files};
+use crate::net::tls::{self, ClientAuth, Connector, KeyFiles, ServerTls, self_signed};
 use crate::net::{Dialer, Entrance, TlsMode};
 use crate::store::private_file;
 

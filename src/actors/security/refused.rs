@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use crate::access::{shown, Actions, Denied, Kind, Need, Right, Rules, User};
+use crate::access::{Actions, Denied, Kind, Need, Right, Rules, User, shown};
 use crate::env::Millis;
 use crate::proto::body::reports::{ConsumerRefusal, FailedLogin};
 use crate::proto::message::names::GROUP_MAX;
@@ -78,7 +78,7 @@ impl RefusedConsumers {
         let subjects = Vec::from_iter(needs.iter().filter_map(Subject::of).take(GROUPS_OF_REQUEST_MAX));
         let user = match denied {
             Denied::Lacks { user, right } => {
-                return self.rights.note(subjects, &(user.clone(), right.clone()), peer, now)
+                return self.rights.note(subjects, &(user.clone(), right.clone()), peer, now);
             }
             Denied::Signature(user) | Denied::Revoked(user) | Denied::Disabled(user) => Some(shown(user).to_string()),
             Denied::Unsigned => None,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Tables;
-use crate::broker::offsets::{is_accounted, First, TakeOver};
+use crate::broker::offsets::{First, TakeOver, is_accounted};
 use crate::broker::topics::TopicView;
 use crate::broker::{Effect, QueueKey};
 use crate::env::Canary;

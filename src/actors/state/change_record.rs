@@ -8,15 +8,15 @@ use std::future::Future;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard};
 
-use super::{lock, Log};
+use super::{Log, lock};
 use crate::actors::log_writer::Durability;
-use crate::broker::history::{bytes_max, History, CHANGES_MAX};
+use crate::broker::history::{CHANGES_MAX, History, bytes_max};
 use crate::broker::tier::HOUR_MS;
 use crate::env::Point;
+use crate::proto::QueueOffset;
 use crate::proto::body::changes::{ChangeList, ChangeQuery, RecordedChange};
 use crate::proto::message::system::CHANGES_TOPIC;
-use crate::proto::message::{parse, BodyCrc, Parsed};
-use crate::proto::QueueOffset;
+use crate::proto::message::{BodyCrc, Parsed, parse};
 use crate::store::{AppendBatch, StoreError, SystemTopic};
 
 /// The most records read from the end of a queue of changes. Some of them are copies that were appended again.

@@ -7,10 +7,10 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::Poll;
 
-use futures::future::{select, Either};
-use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
+use futures::future::{Either, select};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use crate::env::{catch_panic, offload, spawn, Canary, Disk, Env};
+use crate::env::{Canary, Disk, Env, catch_panic, offload, spawn};
 use crate::net::Gauge;
 
 /// The most threads that read from the disk for clients at once. Each submits all records of its pull to the device

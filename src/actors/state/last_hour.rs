@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, MutexGuard};
 
-use super::{lock, Tables};
-use crate::broker::admin::last_hour::{LastHour, Reading};
+use super::{Tables, lock};
 use crate::broker::QueueKey;
+use crate::broker::admin::last_hour::{LastHour, Reading};
 use crate::env::Millis;
 use crate::proto::body::MessageModel;
 use crate::proto::message::names::is_retry_topic;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Log, Tables};
 use crate::broker::groups::GroupView;
-use crate::broker::lite::{idle_ms_max, LiteGroup};
+use crate::broker::lite::{LiteGroup, idle_ms_max};
 use crate::env::{Canary, Threshold};
 use crate::proto::message::lite;
 use crate::proto::message::system::LITE_ENDS_TOPIC;

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::accounts::{log_loss, LOGGED_MAX};
+use super::accounts::{LOGGED_MAX, log_loss};
 use super::lite::groups_of;
-use super::{lock, Tables};
+use super::{Tables, lock};
+use crate::broker::QueueKey;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
-use crate::broker::QueueKey;
-use crate::proto::body::misses::{Miss, MissCause, MissedLiteTopic, LITE_QUEUE};
-use crate::store::lite::IncarnationView;
+use crate::proto::body::misses::{LITE_QUEUE, Miss, MissCause, MissedLiteTopic};
 use crate::store::Store;
+use crate::store::lite::IncarnationView;
 
 /// By a live lite topic's incarnation and by group: the offset after the last message that the group is known to have
 /// lost there.

@@ -3,13 +3,13 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use super::Node;
 use super::change_record::ChangeRecord;
 use super::cold_reads::ColdReads;
 use super::tier::Tier;
-use super::Node;
 use crate::actors::log_writer::{Durability, LogWriterHandle};
-use crate::broker::flow::SessionFlow;
 use crate::broker::BrokerError;
+use crate::broker::flow::SessionFlow;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env, Point};
 use crate::proto::PhysicalOffset;

@@ -1,7 +1,7 @@
 //! Long polling: pulls that wait for a new message in their queue.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use super::Log;
 use crate::store::{ConsumeQueue, WaiterId};

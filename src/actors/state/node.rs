@@ -11,7 +11,7 @@ use crate::broker::admin::losses::Losses;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
-use crate::broker::role::{Role, MASTER_ID};
+use crate::broker::role::{MASTER_ID, Role};
 use crate::config::broker::{BrokerRole, BrokerSettings, SEGMENT_SIZE_KEY};
 use crate::config::pending::Pending;
 use crate::config::promises;

@@ -10,11 +10,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::select;
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 
-use super::{lock, Node};
+use super::{Node, lock};
 use crate::broker::QueueKey;
-use crate::env::{spawn, Millis};
+use crate::env::{Millis, spawn};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, WaiterId};
 

@@ -1,7 +1,7 @@
 //! [`Replication`]: the state of replication and of the replica group, as a broker's sessions and actors share it.
 
-use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64};
 
 use tokio::sync::Notify;
 

@@ -5,7 +5,7 @@ use std::ops::Deref;
 
 use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
-use crate::broker::send::{stamps, SendRules};
+use crate::broker::send::{SendRules, stamps};
 use crate::broker::timer::TimerRules;
 use crate::config::broker::BrokerSettings;
 use crate::config::promises::{self, Values};

@@ -8,7 +8,7 @@ use super::Tables;
 use crate::actors::saved::Journaled;
 use crate::env::Canary;
 use crate::proto::body::accounts::StoredOffsets;
-use crate::proto::body::{from_slice, to_vec, DataVersion};
+use crate::proto::body::{DataVersion, from_slice, to_vec};
 use crate::store::config_journal::Change;
 
 /// The table of consumer offsets, locked for one step at a time: every pull needs that lock. Its journal gets only the

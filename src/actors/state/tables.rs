@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
 use super::lite_losses::LostBelow;
-use super::{lock, FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles};
+use super::{FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles, lock};
+use crate::broker::BrokerError;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::clients::Clients;
 use crate::broker::delay::DelayScheduler;
@@ -19,7 +20,6 @@ use crate::broker::pop::Ledger;
 use crate::broker::send_back::SendBacks;
 use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
-use crate::broker::BrokerError;
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::body::accounts::StoredOffsets;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::future::select;
 use tokio::sync::Notify;
 
-use super::{lock, Node};
+use super::{Node, lock};
 use crate::broker::directory::Directory;
 use crate::broker::groups::GroupView;
 use crate::broker::throttle::{Admission, Sharing, Throttle, Ticket, Wish};

@@ -5,7 +5,7 @@ use clap::{Args, ValueEnum};
 
 use super::target;
 use crate::admin::text::count;
-use crate::admin::{note, record, Cluster, Plan};
+use crate::admin::{Cluster, Plan, note, record};
 use crate::proto::remoting::request;
 
 #[derive(Debug, Args)]

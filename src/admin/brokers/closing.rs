@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use crate::admin::persist::ask_again;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::config::{properties, retirement};
 use crate::proto::remoting::request;
 

@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::persist::ask_again;
-use crate::admin::text::{sentence, Sentence, Value};
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::text::{Sentence, Value, sentence};
+use crate::admin::{Cluster, Failure, Plan, note, record};
 use crate::client::Controllers;
 use crate::config::controller::check_peer;
 use crate::env::Retry;

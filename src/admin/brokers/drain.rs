@@ -17,10 +17,10 @@ use crate::admin::moving::named;
 use crate::admin::persist::ask_again;
 use crate::admin::text::words;
 use crate::admin::topics::Kinds;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::config::{properties, retirement};
 use crate::maps::CollectMap;
-use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::body::permission::{WRITE, is_writable};
 use crate::proto::remoting::request;
 
 const KEY: &str = "brokerPermission";

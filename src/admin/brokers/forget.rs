@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::proto::roster::KNOWN_NAMES;
 
 #[derive(Debug, Args)]

@@ -29,12 +29,12 @@ mod unsynced;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::{ready, Future};
+use std::future::{Future, ready};
 use std::ops::Range;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join, join4, join_all};
+use futures::future::{join, join_all, join4};
 
 pub(super) use self::differences::differing_users;
 use self::findings::Finding;
@@ -45,9 +45,9 @@ pub use self::probe::probe;
 use self::reach::Reach;
 use super::links::Reports;
 use super::silent::SilentBrokers;
-use super::{controllers_if_known, survey_of, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
-use crate::admin::text::{english, sentence, Sentence};
-use crate::admin::{record, Cluster};
+use super::{Broker, SIGN_OF_LIFE_LIMIT, Survey, controllers_if_known, survey_of, within};
+use crate::admin::text::{Sentence, english, sentence};
+use crate::admin::{Cluster, record};
 use crate::broker::admin::health::CLOCK;
 use crate::client::{Controllers, Error};
 use crate::env::{Millis, SKEW_MS_MAX};
@@ -160,10 +160,10 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let silent = SilentBrokers::default();
     let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster, &silent)).await;
     let is_unavailable = |error: &Error| error.code() == Some(response::SERVICE_NOT_AVAILABLE);
-    if answers.iter().all(|(_, answer)| answer.as_ref().is_err_and(is_unavailable)) {
-        if let Some(status) = cluster.admin.own_standby().await {
-            return standbys::of_own_site(&status);
-        }
+    if answers.iter().all(|(_, answer)| answer.as_ref().is_err_and(is_unavailable))
+        && let Some(status) = cluster.admin.own_standby().await
+    {
+        return standbys::of_own_site(&status);
     }
     let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
     let best = best_informed(&answers, surveyed.survey.controllers.as_ref());
@@ -261,10 +261,10 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
 /// leader's report is ignored if a broker did not respond, since a host may have died after the report.
 fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
     let mut running = reach.responding.clone();
-    if survey.all.iter().all(|broker| broker.state.is_ok()) {
-        if let Some(all) = &survey.controllers {
-            running.extend(all.voters().filter(|it| all.reaches(it) == Some(true)).map(|it| it.address.clone()));
-        }
+    if survey.all.iter().all(|broker| broker.state.is_ok())
+        && let Some(all) = &survey.controllers
+    {
+        running.extend(all.voters().filter(|it| all.reaches(it) == Some(true)).map(|it| it.address.clone()));
     }
     running
 }

@@ -8,13 +8,13 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use self::entry::Entry;
 use crate::admin::text::count;
 use crate::admin::topics::keys::{DesiredTopic, KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::Removal;
-use crate::admin::{record, Cluster, Plan};
+use crate::admin::{Cluster, Plan, record};
 use crate::proto::body::{BrokerData, SubscriptionGroupConfig, TopicConfig};
 
 #[derive(Debug, Args)]

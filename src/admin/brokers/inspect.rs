@@ -6,7 +6,7 @@ use clap::Args;
 use super::target;
 use crate::admin::moving::remaining::note_scheduled;
 use crate::admin::record::known_time;
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::env::Millis;
 use crate::proto::body::ProducerInfo;
 use crate::proto::remoting::version;

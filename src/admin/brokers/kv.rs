@@ -4,7 +4,7 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::text::count;
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note, record};
 
 #[derive(Debug, Args)]
 pub struct Namespace {

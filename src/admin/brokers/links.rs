@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use futures::stream::{self, StreamExt};
 
-use super::{host, Broker, Survey};
+use super::{Broker, Survey, host};
 use crate::admin::Cluster;
 use crate::broker::admin::health::FENCED;
 use crate::env::Canary;

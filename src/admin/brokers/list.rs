@@ -3,8 +3,8 @@
 use anyhow::Result;
 
 use super::memberships::{Membership, Unlisted};
-use super::{survey, Broker, Survey, SyncState};
-use crate::admin::{record, Cluster, NoArgs};
+use super::{Broker, Survey, SyncState, survey};
+use crate::admin::{Cluster, NoArgs, record};
 
 record! {
     /// A broker process. One that is not in the routes has neither an id nor a role, and no figures.

@@ -13,19 +13,19 @@ use super::controllers::require_inside;
 use super::links::{BrokenLink, Reports};
 use super::replica_groups::addresses;
 use super::silent::SilentBrokers;
-use super::{host, survey_of, with_all_members, within, Broker, Survey, SIGN_OF_LIFE_LIMIT};
+use super::{Broker, SIGN_OF_LIFE_LIMIT, Survey, host, survey_of, with_all_members, within};
 use crate::admin::failure::{self, story};
 use crate::admin::moving::named;
 use crate::admin::text::{count, seconds, words};
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::client::{Controllers, Error};
-use crate::config::group_layout::{last_number, GROUPS_MAX};
+use crate::config::group_layout::{GROUPS_MAX, last_number};
 use crate::config::{properties, values};
 use crate::env::{Canary, Pinned, Retry};
 use crate::maps::CollectMap;
+use crate::proto::body::BrokerData;
 use crate::proto::body::peers::Checker;
 use crate::proto::body::permission::is_writable;
-use crate::proto::body::BrokerData;
 use crate::proto::remoting::response;
 
 #[derive(Debug, Args)]
@@ -184,10 +184,16 @@ async fn of_untried_links(cluster: &Cluster, survey: &Survey, reports: &Reports<
 fn of_link(link: &BrokenLink, host: &Host, no_balancers: &[IpAddr]) -> Option<String> {
     const NEEDED: &str = "the hosts that are left need that link";
     let objection = match link {
-        BrokenLink::Connection { from, to } | BrokenLink::LargePackets { from, to } if host.has(from) || host.has(to) => return None,
+        BrokenLink::Connection { from, to } | BrokenLink::LargePackets { from, to }
+            if host.has(from) || host.has(to) =>
+        {
+            return None;
+        }
         BrokenLink::Checks { checker, to, .. } if host.has(to) || no_balancers.contains(&checker.from) => return None,
         BrokenLink::Connection { from, to } => format!("{from} cannot connect to {to}, and {NEEDED}"),
-        BrokenLink::LargePackets { from, to } => format!("{from} gets no response to large requests from {to}, and {NEEDED}"),
+        BrokenLink::LargePackets { from, to } => {
+            format!("{from} gets no response to large requests from {to}, and {NEEDED}")
+        }
         BrokenLink::Checks { checker: Checker { from, .. }, to, .. } => format!(
             "the balancer {from} does not reach {to}, and {NEEDED} (if clients do not use it, add `--ignore-balancer {from}`)"
         ),

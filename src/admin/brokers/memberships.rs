@@ -3,7 +3,7 @@
 use futures::future::join_all;
 
 use super::silent::SilentBrokers;
-use super::{within, Broker, SIGN_OF_LIFE_LIMIT};
+use super::{Broker, SIGN_OF_LIFE_LIMIT, within};
 use crate::admin::Cluster;
 use crate::client::{Controllers, Error};
 use crate::proto::controller::{Group, GroupReport};

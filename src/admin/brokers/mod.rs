@@ -28,17 +28,17 @@ pub mod tier_orders;
 pub mod vacate;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::{ready, Future};
+use std::future::{Future, ready};
 use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{join, join_all, select, Either};
+use futures::future::{Either, join, join_all, select};
 
 use self::memberships::{Membership, Unlisted};
 use self::silent::SilentBrokers;
-use crate::admin::text::{size, span};
 use crate::admin::Cluster;
+use crate::admin::text::{size, span};
 use crate::broker::admin::health::KNOWN_SLAVES;
 use crate::client::{Controllers, Error};
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};

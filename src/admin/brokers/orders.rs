@@ -13,7 +13,7 @@ use super::health::differing_users;
 use super::promote::{Candidates, PromoteArgs};
 use crate::admin::persist::ask_again;
 use crate::admin::text::{size, words};
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note, record};
 use crate::client::Controllers;
 use crate::config::keys::nearest;
 use crate::proto::controller::{Group, GroupReport, Order};

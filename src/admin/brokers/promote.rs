@@ -9,7 +9,7 @@ use super::clean::BrokerAddress;
 use super::orders::{self, MemberLog};
 use crate::admin::record::Listing;
 use crate::admin::text::size;
-use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note, record};
 use crate::client::Error;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::Reason;

@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::controllers::require_inside;
 use super::host;
 use crate::admin::moving::named;
-use crate::admin::{record, Cluster, NoArgs};
+use crate::admin::{Cluster, NoArgs, record};
 use crate::client::KnownGroups;
 use crate::proto::roster::Listed;
 

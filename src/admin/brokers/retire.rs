@@ -8,14 +8,14 @@ use clap::Args;
 
 use super::closing;
 use super::controllers::{give_order, leader, no_controller};
-use super::replica_groups::{row, ReplicaGroup};
+use super::replica_groups::{ReplicaGroup, row};
 use crate::admin::failure::is_transient;
 use crate::admin::moving::named;
-use crate::admin::moving::remaining::{remaining, Patience, RemainingArgs, Since};
+use crate::admin::moving::remaining::{Patience, RemainingArgs, Since, remaining};
 use crate::admin::persist::ask_again;
 use crate::admin::text::words;
 use crate::admin::topics::order::store_lists;
-use crate::admin::{note, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note};
 use crate::client::{Controllers, Error, KnownGroups};
 use crate::env::Canary;
 use crate::maps::CollectMap;
@@ -302,7 +302,9 @@ pub(super) async fn key_lists(cluster: &Cluster, leaves: impl Fn(&str) -> bool) 
 
 fn move_hint(cluster: &Cluster, name: &str) -> String {
     let replace = cluster.command(&words!("broker replace {} --with OTHER --ordered pause --plan FILE", name));
-    format!("{replace} empties a replica group that runs; `--abandon` and `--ignore-group` work as there, and `--force` retires it anyway")
+    format!(
+        "{replace} empties a replica group that runs; `--abandon` and `--ignore-group` work as there, and `--force` retires it anyway"
+    )
 }
 
 async fn refuse_keys(cluster: &Cluster, name: &str) -> Result<()> {

@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::{master, target};
-use crate::admin::{note, record, Cluster};
+use crate::admin::{Cluster, note, record};
 use crate::config::entries::{self, Entry};
 use crate::config::properties;
 use crate::maps::CollectMap;

@@ -5,8 +5,8 @@ use std::future::Future;
 use std::sync::{Mutex, MutexGuard};
 
 use crate::admin::Cluster;
-use crate::client::silence::SLOW_FAILURE;
 use crate::client::Error;
+use crate::client::silence::SLOW_FAILURE;
 use crate::env::Canary;
 
 /// The error of each silent broker, by its address.

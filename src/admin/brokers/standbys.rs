@@ -10,7 +10,7 @@ use futures::future::try_join_all;
 use super::controllers::{after_election, give_order, leader};
 use crate::admin::moving::named;
 use crate::admin::text::{seconds, size};
-use crate::admin::{note, record, Cluster, Failure, NoArgs, Plan};
+use crate::admin::{Cluster, Failure, NoArgs, Plan, note, record};
 use crate::broker::admin::health::CLOCK;
 use crate::client::Controllers;
 use crate::env::{Millis, Retry};

@@ -2,10 +2,10 @@
 
 use anyhow::Result;
 
-use super::{survey, Broker, SyncState};
+use super::{Broker, SyncState, survey};
 use crate::admin::record::known_time;
 use crate::admin::text::{size, span};
-use crate::admin::{record, Cluster, NoArgs};
+use crate::admin::{Cluster, NoArgs, record};
 use crate::broker::admin::health::{TIER_BACKUP_AGE, TIER_BYTES};
 use crate::env::Millis;
 

@@ -4,7 +4,7 @@
 use anyhow::Result;
 
 use super::master;
-use crate::admin::{note, Cluster, Failure, Needs};
+use crate::admin::{Cluster, Failure, Needs, note};
 use crate::proto::body::BrokerData;
 
 /// The BROKER argument that selects every broker, unless a broker has this name.

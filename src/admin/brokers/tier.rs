@@ -8,7 +8,7 @@ use clap::Args;
 use super::target::{self, Target};
 use crate::admin::each_broker::of_broker;
 use crate::admin::text::{seconds, size, span};
-use crate::admin::{note, record, Cluster, Failure, NoArgs, Partial};
+use crate::admin::{Cluster, Failure, NoArgs, Partial, note, record};
 use crate::client::Error;
 use crate::env::{Millis, Retry};
 use crate::proto::remoting::response;

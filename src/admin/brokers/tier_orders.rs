@@ -11,7 +11,7 @@ use super::tier::masters;
 use crate::admin::each_broker::of_broker;
 use crate::admin::messages::place::search;
 use crate::admin::text::{count, words};
-use crate::admin::{note, record, Cluster, Failure, NoArgs, Plan};
+use crate::admin::{Cluster, Failure, NoArgs, Plan, note, record};
 use crate::broker::tier::{HOUR_MS, SHORTENING_DELAY_MS};
 use crate::env::Millis;
 use crate::proto::body::TopicConfig;

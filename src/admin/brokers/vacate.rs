@@ -10,7 +10,7 @@ use super::host;
 use super::may_stop::objections;
 use crate::admin::moving::named;
 use crate::admin::text::words;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::client::Controllers;
 use crate::config::values;
 use crate::proto::controller::Order;

@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{row, summary, Change};
+use super::{Change, row, summary};
 use crate::admin::limits::rate_text;
 use crate::admin::text::count;
 use crate::admin::topics::perm_text;
-use crate::proto::body::changes::{RecordedChange, Values, GROUP, OFFSETS, SETTINGS, SKIPPED, TOPIC, USER};
-use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::body::changes::{GROUP, OFFSETS, RecordedChange, SETTINGS, SKIPPED, TOPIC, USER, Values};
+use crate::proto::body::permission::{WRITE, is_writable};
 
 /// The longest time between two requests of a command, including the difference between the brokers' clocks.
 const GAP_MAX_MILLIS: i64 = 5_000;

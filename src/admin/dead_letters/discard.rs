@@ -6,12 +6,12 @@ use anyhow::Result;
 use clap::Args;
 
 use super::marks::{Marker, State};
-use super::{choose, Selection, DEFAULT_STATES};
+use super::{DEFAULT_STATES, Selection, choose};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::text::{count, option, words};
 use crate::admin::unfinished::Note;
-use crate::admin::{note, record, Cluster, Plan};
+use crate::admin::{Cluster, Plan, note, record};
 
 #[derive(Debug, Args)]
 pub struct DiscardArgs {

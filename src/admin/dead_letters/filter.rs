@@ -3,10 +3,10 @@
 use anyhow::Result;
 use clap::Args;
 
+use crate::admin::Cluster;
 use crate::admin::messages::bodies::contains;
 use crate::admin::messages::refuse_blank_in;
-use crate::admin::text::{option, zoned_text, When, Zone};
-use crate::admin::Cluster;
+use crate::admin::text::{When, Zone, option, zoned_text};
 use crate::client::Received;
 use crate::env::Millis;
 

@@ -9,11 +9,11 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use super::marks::{DeadQueue, State};
 use crate::admin::moving::rules::named;
 use crate::admin::record::known_time;
-use crate::admin::{record, Cluster};
-use crate::client::{MessageQueue, Wanted, IN_FLIGHT};
+use crate::admin::{Cluster, record};
+use crate::client::{IN_FLIGHT, MessageQueue, Wanted};
 use crate::env::Millis;
-use crate::proto::body::reports::TopicReport;
 use crate::proto::body::BrokerData;
+use crate::proto::body::reports::TopicReport;
 use crate::proto::message::names::{dlq_topic, group_of_dlq_topic, is_dlq_topic, marks_topic};
 use crate::proto::message::system::is_system_group;
 

@@ -14,10 +14,10 @@ use anyhow::Result;
 use clap::Args;
 
 use self::filter::FilterArgs;
-pub use self::list::{list, ListDeadLetters};
+pub use self::list::{ListDeadLetters, list};
 use self::marks::{DeadQueue, State};
 use self::scan::Letters;
-use super::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use super::messages::bodies::{BodyArg, Excerpt, unpacked, warn_if_packed};
 use super::messages::cursor::Cursor;
 use super::messages::list::MessageList;
 use super::messages::range::require_all_queues;

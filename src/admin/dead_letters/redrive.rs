@@ -9,13 +9,13 @@ use clap::Args;
 
 use super::marks::{Marker, State};
 use super::scan::Letters;
-use super::{choose, Selection};
-use crate::admin::messages::bodies::{unpacked, BodyArg};
+use super::{Selection, choose};
+use crate::admin::messages::bodies::{BodyArg, unpacked};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::redelivery::{Redelivery, Round, StoredAt};
 use crate::admin::text::{count, flag, option, words};
 use crate::admin::unfinished::{Note, Progress};
-use crate::admin::{groups, note, record, Cluster, Failure, Partial, Plan};
+use crate::admin::{Cluster, Failure, Partial, Plan, groups, note, record};
 use crate::env::Millis;
 
 /// How often the sent dead letters are recorded as redriven. After an interruption, the ones that were sent since the

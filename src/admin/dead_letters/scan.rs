@@ -4,10 +4,10 @@ use anyhow::Result;
 
 use super::filter::Filter;
 use super::marks::{DeadQueue, State};
+use crate::admin::Cluster;
 use crate::admin::messages::cursor::Cursor;
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
-use crate::admin::Cluster;
 use crate::client::{MessageQueue, Received, Scanner};
 
 /// Some of a group's dead letters.

@@ -1,10 +1,10 @@
 //! Validates the values in a definition file. Each error names the key as the file spells it, and the valid values.
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 
 use super::entries::Attributes;
 use crate::admin::text::duration_of;
-use crate::broker::attributes::{alter, Attribute};
+use crate::broker::attributes::{Attribute, alter};
 use crate::broker::lite::EXPIRATION;
 use crate::maps::CollectMap;
 

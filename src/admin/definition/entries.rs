@@ -3,15 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::checks::{check_attributes, check_range, refusal, stored_value, wrong};
 use super::inventory::Group;
-use crate::admin::groups::change::{refuse_system_group, RETRY_QUEUES_MAX};
+use crate::admin::groups::change::{RETRY_QUEUES_MAX, refuse_system_group};
 use crate::admin::messages::place::From;
-use crate::admin::text::{zoned_text, When, Zone};
+use crate::admin::text::{When, Zone, zoned_text};
 use crate::admin::topics::change::Permission;
 use crate::admin::topics::message_type;
 use crate::broker::attributes::{SETTABLE_GROUP_ATTRIBUTES, SETTABLE_TOPIC_ATTRIBUTES};
@@ -156,12 +156,11 @@ impl Entry for TopicEntry {
         let named: Attributes =
             self.attributes.iter().map(|(key, value)| (key.clone(), stored_value(key, value))).collect_map();
         check_attributes(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, &named)?;
-        if let Some(kind) = &self.r#type {
-            if let Some(reason) =
+        if let Some(kind) = &self.r#type
+            && let Some(reason) =
                 refusal(&SETTABLE_TOPIC_ATTRIBUTES, old_attributes, ATTRIBUTE_MESSAGE_TYPE, &kind.to_uppercase())
-            {
-                return Err(wrong("type", reason.to_lowercase()));
-            }
+        {
+            return Err(wrong("type", reason.to_lowercase()));
         }
         let old = match old {
             Some(old) => old.clone(),
@@ -332,7 +331,7 @@ impl GroupEntry {
                 return Err(wrong(
                     "start",
                     "write `begin`, `end`, or a time with its zone, such as `2026-11-30T12:30:00Z`",
-                ))
+                ));
             }
         })
     }

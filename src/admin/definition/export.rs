@@ -7,10 +7,10 @@ use clap::Args;
 use serde::Serialize;
 
 use super::file::written;
-use super::inventory::{is_application_topic, users_of, Inventory};
+use super::inventory::{Inventory, is_application_topic, users_of};
 use crate::admin::brokers::import::Kind;
 use crate::admin::text::data_line;
-use crate::admin::{note, Cluster, Failure, Needs};
+use crate::admin::{Cluster, Failure, Needs, note};
 use crate::client::Error;
 use crate::config::yaml;
 use crate::proto::remoting::response;

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 use serde::{Deserialize, Deserializer};
-use serde_json::{json, Map, Value};
+use serde_json::{Map, Value, json};
 use serde_saphyr::Spanned;
 
 use super::checks::Key;
 use super::entries::{Entry, GroupEntry, TopicEntry};
-use super::inventory::{is_application_topic, is_proxy_internal, Inventory};
+use super::inventory::{Inventory, is_application_topic, is_proxy_internal};
 use super::user_entry::UserEntry;
 use crate::admin::Failure;
 use crate::config::encoding::Encoding;

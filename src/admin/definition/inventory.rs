@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 
 use crate::access::Policy;
+use crate::admin::Cluster;
 use crate::admin::each_broker::of_broker;
 use crate::admin::rights::entries_in;
 use crate::admin::topics::Kinds;
-use crate::admin::Cluster;
 use crate::client::Error;
 use crate::maps::CollectMap;
 use crate::proto::body::access::UserLimits;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
-use crate::proto::body::{permission, BrokerData, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::body::{BrokerData, SubscriptionGroupConfig, TopicConfig, permission};
 use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues::{self, KeyQueues};
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic};

@@ -18,28 +18,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use clap::builder::{NonEmptyStringValueParser, TypedValueParser};
 use clap::Args;
+use clap::builder::{NonEmptyStringValueParser, TypedValueParser};
 use futures::future::join_all;
 
 use self::change::Change;
 pub use self::change::Difference;
 use self::file::Pruning;
 pub use self::file::{Definition, FILE_BYTES_MAX};
-use self::inventory::{users_of, Inventory};
+use self::inventory::{Inventory, users_of};
 pub use self::users::Secrets;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::{named, pause};
 use crate::admin::text::count;
+use crate::admin::topics::Kinds;
 use crate::admin::topics::keys::{DesiredTopic, KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::put_checked;
 use crate::admin::topics::routes::unrouted;
-use crate::admin::topics::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
+use crate::admin::topics::shrink::{Backlog, warn_of_hidden_messages, warn_of_unread_queues};
 use crate::admin::topics::unfinished::spreads_keys;
-use crate::admin::topics::Kinds;
 use crate::admin::users::merge_brokers;
-use crate::admin::{note, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note};
 use crate::proto::body::permission::WRITE;
 use crate::proto::body::{BrokerData, TopicConfig};
 
@@ -273,7 +273,10 @@ pub(super) async fn keep_backlogs(
         let kept = Backlog::keep(cluster, broker, readable, topic).await?;
         warn_of_hidden_messages(cluster, broker, readable, topic).await;
         if !kept.is_empty() {
-            note!(cluster, "note: the removed queues of {name} on {broker} stay readable: {kept}; repeat this once they are drained");
+            note!(
+                cluster,
+                "note: the removed queues of {name} on {broker} stay readable: {kept}; repeat this once they are drained"
+            );
         }
     }
     Ok(())

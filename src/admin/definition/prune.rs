@@ -6,20 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
 
+use super::Master;
 use super::change::Difference;
 use super::entries::Entry;
 use super::file::{Definition, List};
-use super::inventory::{is_application_topic, Inventory};
-use super::Master;
+use super::inventory::{Inventory, is_application_topic};
 use crate::access::User;
 use crate::admin::each_broker::REQUESTS_AT_ONCE;
-use crate::admin::groups::retries::{waiting, Retries};
+use crate::admin::groups::retries::{Retries, waiting};
 use crate::admin::text::count;
 use crate::admin::users::warn;
-use crate::admin::{groups, note, topics, Cluster, Failure};
-use crate::proto::body::access::UserInfo;
+use crate::admin::{Cluster, Failure, groups, note, topics};
 use crate::proto::body::BrokerData;
-use crate::proto::marks::{Edit, Row, PENDING_CHANGES_MAX};
+use crate::proto::body::access::UserInfo;
+use crate::proto::marks::{Edit, PENDING_CHANGES_MAX, Row};
 use crate::proto::message::names::validate_group;
 use crate::proto::remoting::request;
 

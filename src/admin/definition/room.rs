@@ -28,15 +28,15 @@ pub(super) async fn check(cluster: &Cluster, Master { broker, address, has, chan
     let limit = |key: &'static str| {
         settings.iter().find(|(name, _)| name == key).and_then(|(_, max)| Some((key, max.parse().ok()?)))
     };
-    if new_topics > 0 {
-        if let Some(limit) = limit("topicsMax") {
-            refuse_above("topics", has.all_topics + new_topics, limit)?;
-        }
+    if new_topics > 0
+        && let Some(limit) = limit("topicsMax")
+    {
+        refuse_above("topics", has.all_topics + new_topics, limit)?;
     }
-    if new_groups > 0 {
-        if let Some(limit) = limit("groupsMax") {
-            refuse_above("groups", has.groups.len() + new_groups, limit)?;
-        }
+    if new_groups > 0
+        && let Some(limit) = limit("groupsMax")
+    {
+        refuse_above("groups", has.groups.len() + new_groups, limit)?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 use super::change::Change;
 use super::file::Pruning;
-use super::file::{written, Definition};
+use super::file::{Definition, written};
 use super::inventory::Inventory;
 use crate::config::yaml;
 
@@ -47,7 +47,8 @@ fn plan(text: &str, has: &Inventory, prunes: bool) -> Vec<String> {
 
 #[test]
 fn an_export_is_the_file_that_was_applied_in_any_encoding() {
-    let utf16: Vec<u8> = format!("\u{feff}{FILE}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> =
+        format!("\u{feff}{FILE}").encode_utf16().flat_map(|unit| unit.swap_bytes().to_be_bytes()).collect();
     let json = serde_json::to_string_pretty(&yaml::read::<serde_json::Value>(FILE, usize::MAX).unwrap()).unwrap();
     let gbk_comment = [b"# \xb6\xa9\x85\x81\n", FILE.as_bytes()].concat();
     let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n").replace("\"168\"", "168"));

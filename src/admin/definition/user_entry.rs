@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
 
 use super::checks::{wrong, wrong_item};
-use super::entries::{flattened, name, Entry};
+use super::entries::{Entry, flattened, name};
 use super::inventory::User;
 use crate::access::{self, Actions, Policy, PolicyType};
 use crate::admin::limits;

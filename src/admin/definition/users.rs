@@ -3,19 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
-use super::inventory::{users_of, User};
+use super::inventory::{User, users_of};
 use crate::admin::failure::is_transient;
 use crate::admin::moving::named;
 use crate::admin::rights::change::save;
 use crate::admin::text::words;
 use crate::admin::users::{read_new_secret, warn};
-use crate::admin::{limits, note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, limits, note};
 use crate::client::{Credentials, Error};
 use crate::proto::body::access::{UserCopy, UserInfo};
-use crate::proto::body::{to_vec, BrokerData};
-use crate::proto::remoting::{own_request, request, response, Reason};
+use crate::proto::body::{BrokerData, to_vec};
+use crate::proto::remoting::{Reason, own_request, request, response};
 use crate::server::new_secret;
 use crate::store::paths::is_directory_name;
 use crate::store::private_file;

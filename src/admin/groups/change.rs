@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use clap::{ArgAction, Args};
 
-use super::options::{attribute_change, retry_policy, AttributeChange};
+use super::options::{AttributeChange, attribute_change, retry_policy};
 use crate::admin::each_broker::only_master;
 use crate::admin::messages::place::From;
-use crate::admin::text::{count, words, zoned_text, Zone};
+use crate::admin::text::{Zone, count, words, zoned_text};
 use crate::admin::topics::lite::is_parent;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::broker::groups::start::{self, StartPolicy};
 use crate::broker::throttle::{Limit, RATE, RATE_MAX};
 use crate::broker::{attributes, lite};
@@ -108,7 +108,7 @@ impl GroupSettings {
             Some(From::Begin) => StartPolicy::Begin,
             Some(From::End) => StartPolicy::End,
             Some(From::Offset(_)) => {
-                return Err(Failure::usage("`--start` takes `begin`, `end` or a time, not an offset"))
+                return Err(Failure::usage("`--start` takes `begin`, `end` or a time, not an offset"));
             }
             Some(From::Time(when)) => start_at(cluster.time(when)?, cluster.now()).map_err(Failure::usage)?,
         };
@@ -250,7 +250,10 @@ pub async fn update(cluster: Cluster, mut args: UpdateGroup) -> Result<()> {
     let changed = change_settings(&cluster, &args.group, |config| args.settings.apply(config)).await?;
     note!(cluster, "updated group {} on {}", args.group, count(changed, "broker"));
     if sets_start {
-        note!(cluster, "note: the start counts only in topics that the group has not begun; `metaq group reset` moves it in the others");
+        note!(
+            cluster,
+            "note: the start counts only in topics that the group has not begun; `metaq group reset` moves it in the others"
+        );
     }
     Ok(())
 }

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use futures::{stream, StreamExt, TryStreamExt};
+use futures::{StreamExt, TryStreamExt, stream};
 
 use super::own_topics;
 use super::remove::{self, DeletionScope};
-use super::retries::{despite, Retries};
+use super::retries::{Retries, despite};
 use super::undo::label_requests;
 use crate::admin::record::record;
 use crate::admin::text::{count, duration_of, span};
-use crate::admin::{note, topics, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note, topics};
 use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;

@@ -7,10 +7,10 @@ use super::retries::Retries;
 use super::{reports, total};
 use crate::admin::record::known_time;
 use crate::admin::text::span;
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::env::Millis;
-use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::MessageModel;
+use crate::proto::body::reports::TopicProgress;
 
 #[derive(Debug, Args)]
 pub struct LagArgs {

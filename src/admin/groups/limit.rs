@@ -6,7 +6,7 @@ use clap::Args;
 use super::change::{change_settings, refuse_system_group};
 use super::settings;
 use crate::admin::text::{count, words};
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::broker::throttle::{Limit, PAUSED};
 use crate::proto::body::SubscriptionGroupConfig;
 

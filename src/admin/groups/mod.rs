@@ -21,7 +21,7 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::text::span;
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::broker::lite::LiteGroup;
 use crate::broker::throttle::Limit;
 use crate::maps::CollectMap;
@@ -78,11 +78,7 @@ fn is_known(report: &GroupReport) -> bool {
 }
 
 async fn require_known(cluster: &Cluster, group: &str, reports: &[(String, GroupReport)]) -> Result<()> {
-    if reports.iter().any(|(_, report)| is_known(report)) {
-        Ok(())
-    } else {
-        Err(cluster.no_group(group).await.into())
-    }
+    if reports.iter().any(|(_, report)| is_known(report)) { Ok(()) } else { Err(cluster.no_group(group).await.into()) }
 }
 
 /// Fetches each broker's report on a group. Fails if the group does not exist.
@@ -160,11 +156,7 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
 }
 
 fn model(is_broadcasting: bool) -> &'static str {
-    if is_broadcasting {
-        "broadcasting"
-    } else {
-        "clustering"
-    }
+    if is_broadcasting { "broadcasting" } else { "clustering" }
 }
 
 /// The distinct topics, without the group's retry topic.

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use super::change::holders;
 use super::settings;
 use crate::admin::text::words;
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::proto::body::{BrokerData, MessageRequestMode, SetMessageRequestModeRequestBody};
 use crate::proto::marks::{Edit, Row};
 use crate::proto::remoting::response;

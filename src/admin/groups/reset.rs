@@ -6,15 +6,15 @@ use anyhow::Result;
 use clap::Args;
 
 use super::limit::mention_rate;
-use super::retries::{waiting, Retries};
+use super::retries::{Retries, waiting};
 use super::settings;
 use super::undo::{label_requests, last_move};
 use crate::admin::failure::{self, Kind};
 use crate::admin::messages::place::{From, Place};
-use crate::admin::messages::range::{ends, named, require_all_queues, Range};
+use crate::admin::messages::range::{Range, ends, named, require_all_queues};
 use crate::admin::text::{count, flag, option, span, words};
 use crate::admin::unfinished::{Note, Progress};
-use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
+use crate::admin::{Cluster, Failure, Needs, Plan, note, record};
 use crate::broker::lite::LiteGroup;
 use crate::client::{Error, MessageQueue, ResetTo};
 use crate::env::Millis;
@@ -368,7 +368,10 @@ pub async fn clone(mut cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<Cop
     if delayed + due > 0 {
         let CloneArgs { from, to, .. } = &args;
         let retries = waiting(delayed + due);
-        note!(cluster, "warning: group {from} has {retries}, which group {to} will not get; let a member of {from} finish that first");
+        note!(
+            cluster,
+            "warning: group {from} has {retries}, which group {to} will not get; let a member of {from} finish that first"
+        );
     }
     let what = format!("copy the offsets of group {} to group {}{}", args.from, args.to, cluster.place());
     Ok(Plan::new(what, changes, async move {

@@ -3,9 +3,9 @@
 use futures::future::join_all;
 
 use crate::admin::text::count;
-use crate::admin::{note, Cluster};
-use crate::proto::body::reports::GroupReport;
+use crate::admin::{Cluster, note};
 use crate::proto::body::BrokerData;
+use crate::proto::body::reports::GroupReport;
 use crate::proto::message::names::is_retry_topic;
 
 /// A group's pending retries, over all its topics.
@@ -57,9 +57,5 @@ pub(in crate::admin) fn waiting(retries: i64) -> String {
 
 /// The end of a plan's sentence that names the retries; empty without any.
 pub(in crate::admin) fn despite(retries: i64) -> String {
-    if retries > 0 {
-        format!(", despite {}", waiting(retries))
-    } else {
-        String::new()
-    }
+    if retries > 0 { format!(", despite {}", waiting(retries)) } else { String::new() }
 }

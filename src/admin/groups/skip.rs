@@ -5,16 +5,16 @@ use std::slice;
 use anyhow::Result;
 use clap::Args;
 
-use super::explain::heads::{Head, Heads};
 use super::explain::Patience;
+use super::explain::heads::{Head, Heads};
 use super::reset::{broadcasts, unknown_positions, with_masters};
 use crate::admin::each_broker::of_broker;
-use crate::admin::messages::bodies::{unpacked, BodyArg, Excerpt};
+use crate::admin::messages::bodies::{BodyArg, Excerpt, unpacked};
 use crate::admin::messages::merge::Merge;
-use crate::admin::messages::range::{is_queue, Range};
+use crate::admin::messages::range::{Range, is_queue};
 use crate::admin::messages::records::Message;
 use crate::admin::text::{count, words};
-use crate::admin::{note, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note};
 use crate::client::{MessageQueue, Received, Scanner};
 use crate::proto::body::BrokerData;
 use crate::proto::filter::ExpressionType;
@@ -72,7 +72,10 @@ pub(crate) async fn skip(cluster: Cluster, args: SkipArgs) -> Result<Plan<Vec<Me
         note!(cluster, "warning: the group gets {} after it again", count(later, "message"));
     }
     if progress.is_shared && progress.is_ordered && progress.owner.is_some() {
-        note!(cluster, "warning: its member may go on with its old copies of this message and the following ones; a restart of the member ends that");
+        note!(
+            cluster,
+            "warning: its member may go on with its old copies of this message and the following ones; a restart of the member ends that"
+        );
     }
     let name = name_of(&queue);
     let what =

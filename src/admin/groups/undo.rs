@@ -10,8 +10,8 @@ use crate::admin::messages::range::Range;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
 use crate::env::Millis;
-use crate::proto::body::changes::{ChangeQuery, RecordedChange, OFFSETS, TOPIC};
 use crate::proto::body::BrokerData;
+use crate::proto::body::changes::{ChangeQuery, OFFSETS, RecordedChange, TOPIC};
 use crate::proto::message::hash::java_hash;
 
 /// The longest gap between two requests of one command.

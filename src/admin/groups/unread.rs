@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use futures::future::join_all;
 
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::client::Error;
-use crate::proto::body::reports::{GroupReport, GroupSummary};
 use crate::proto::body::BrokerData;
+use crate::proto::body::reports::{GroupReport, GroupSummary};
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::response;
 

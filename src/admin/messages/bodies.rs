@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::admin::Cluster;
 use crate::client::{Allowance, Received};
-use crate::proto::message::packed::{decoder, read_all, UNPACKED_MAX};
+use crate::proto::message::packed::{UNPACKED_MAX, decoder, read_all};
 
 /// How much of each body a list of messages has.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -70,11 +70,7 @@ pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut 
 /// Whether the body has this text, after decompression.
 pub fn contains(message: &Received, text: &str) -> bool {
     let finds = |body: &[u8]| memchr::memmem::find(body, text.as_bytes()).is_some();
-    if message.is_deferred() {
-        with_decoder_lock(|| finds(&message.unpacked().body))
-    } else {
-        finds(&message.body)
-    }
+    if message.is_deferred() { with_decoder_lock(|| finds(&message.unpacked().body)) } else { finds(&message.body) }
 }
 
 /// Runs `work` under a process-wide lock, because it briefly needs more memory than an operation's limit: a decoder can

@@ -7,7 +7,7 @@ use anyhow::Result;
 use futures::future::join_all;
 
 use crate::admin::text::{duration_of, span};
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::client::{Error, Message};
 use crate::config::properties;
 use crate::proto::message::DelayLevels;

@@ -9,12 +9,12 @@ use clap::Args;
 use super::{not_found, refuse_blank_in};
 use crate::admin::record::known_time;
 use crate::admin::text::Value::Millis as Span;
-use crate::admin::text::{sentence, Sentence};
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::text::{Sentence, sentence};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::client::{Error, Received};
 use crate::env::Millis;
-use crate::proto::body::whereabouts::{FoundMessage, MessageState, MessageStates, Reader, ReaderState};
 use crate::proto::body::BrokerData;
+use crate::proto::body::whereabouts::{FoundMessage, MessageState, MessageStates, Reader, ReaderState};
 use crate::proto::message::ids::parse_offset_message_id;
 use crate::proto::remoting::response;
 
@@ -151,20 +151,20 @@ fn absent(
     all: &[(String, MessageStates)],
     silent: &[String],
 ) -> Result<MessageExplanation, Failure> {
-    if !cluster.accepts_partial() {
-        if let Some(broker) = silent.first() {
-            return Err(Failure::unreachable(format!("the brokers that run have no such message; {broker} is down")));
-        }
+    if !cluster.accepts_partial()
+        && let Some(broker) = silent.first()
+    {
+        return Err(Failure::unreachable(format!("the brokers that run have no such message; {broker} is down")));
     }
     let owner = lookup.position.as_ref().and_then(|(_, owner)| owner.as_ref());
     let asked = Vec::from_iter(all.iter().filter(|(broker, _)| owner.is_none_or(|owner| owner == broker)));
-    if asked.iter().all(|(_, states)| states.is_expired) {
-        if let Some((broker, _)) = asked.first() {
-            let id = lookup.key.clone();
-            let expired =
-                FoundMessage { offset_id: id.clone(), id, state: MessageState::Expired, ..FoundMessage::default() };
-            return Ok(explanation(broker, &expired, all, cluster.now()));
-        }
+    if asked.iter().all(|(_, states)| states.is_expired)
+        && let Some((broker, _)) = asked.first()
+    {
+        let id = lookup.key.clone();
+        let expired =
+            FoundMessage { offset_id: id.clone(), id, state: MessageState::Expired, ..FoundMessage::default() };
+        return Ok(explanation(broker, &expired, all, cluster.now()));
     }
     let failure = match &args.key {
         Some(key) => Failure::not_found(format!("topic `{}` has no message with key `{key}`", args.topic)),

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::bodies::{unpack, warn_if_packed, BodyArg};
+use super::bodies::{BodyArg, unpack, warn_if_packed};
 use super::records::Message;
 use crate::admin::Cluster;
 use crate::client::{Allowance, Received};

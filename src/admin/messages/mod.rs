@@ -22,11 +22,11 @@ pub mod waiting;
 use anyhow::Result;
 use clap::Args;
 
-use self::bodies::{unpacked, BodyArg};
+use self::bodies::{BodyArg, unpacked};
 use self::list::MessageList;
 use self::records::{Message, MessageDetails};
 use crate::admin::text::When;
-use crate::admin::{note, Cluster, Failure, Partial};
+use crate::admin::{Cluster, Failure, Partial, note};
 use crate::client::{Error, Received, Search};
 use crate::env::Millis;
 use crate::proto::message::ids::parse_offset_message_id;

@@ -3,10 +3,10 @@
 use std::str::FromStr;
 
 use anyhow::Result;
-use futures::{stream, StreamExt, TryStreamExt};
+use futures::{StreamExt, TryStreamExt, stream};
 
 use super::range::Range;
-use crate::admin::text::{time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
+use crate::admin::text::{TIME_DIGITS_MIN, When, Zone, time_meant_by, zoned_text};
 use crate::admin::{Cluster, Failure};
 use crate::env::{Millis, Retry};
 use crate::proto::body::MessageQueue;

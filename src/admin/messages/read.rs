@@ -3,17 +3,17 @@
 use std::collections::VecDeque;
 
 use anyhow::Result;
-use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
-use super::bodies::{contains, unpacked, warn_if_packed, BodyArg, Excerpt};
-use super::merge::{weight, Merge};
+use super::bodies::{BodyArg, Excerpt, contains, unpacked, warn_if_packed};
+use super::merge::{Merge, weight};
 use super::place::{From, Place};
-use super::range::{ends, named, readable, Range};
+use super::range::{Range, ends, named, readable};
 use super::records::Message;
 use crate::admin::text::{count, words};
 use crate::admin::topics::waiting::note_elsewhere;
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::client::{Received, Scanner};
 use crate::proto::filter::{ExpressionType, Filter, FilterError};
 use crate::proto::message::lite;

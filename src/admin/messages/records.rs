@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 
-use super::bodies::{unpacked, warn_if_packed, Excerpt};
+use super::bodies::{Excerpt, unpacked, warn_if_packed};
 use crate::admin::record::{Body, Pairs};
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::client::Received;
 use crate::env::Millis;
 use crate::proto::message::properties;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::resend::{copy_of, Placement, Placements};
+use super::resend::{Placement, Placements, copy_of};
 use super::rounds::Rounds;
 use crate::admin::{Cluster, Failure};
 use crate::client::{Durability, Error, Message, MessageQueue, Producer, Received};

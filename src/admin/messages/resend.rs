@@ -12,13 +12,13 @@ use super::send::SentMessage;
 use super::{look_up, records};
 use crate::admin::text::words;
 use crate::admin::topics::order;
-use crate::admin::{groups, note, record, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, groups, note, record};
 use crate::client::{Message, Producer, Received, SendError, Sent};
 use crate::proto::body::client::ConsumeResult;
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
 use crate::proto::message::properties::{KEYS, LITE_TOPIC, SHARDING_KEY};
-use crate::proto::message::{lite, names, RecallHandle};
+use crate::proto::message::{RecallHandle, lite, names};
 
 #[derive(Debug, Args)]
 pub struct ResendMessage {

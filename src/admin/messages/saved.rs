@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
-use serde::de::{DeserializeOwned, IgnoredAny};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
 use super::resend::is_broker_property;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
-use super::bodies::{contains, BodyArg};
+use super::bodies::{BodyArg, contains};
 use super::cursor::Cursor;
 use super::list::MessageList;
 use super::merge::Merge;
@@ -15,7 +15,7 @@ use super::range::Range;
 use super::read::ranges;
 use super::records::Message;
 use crate::admin::topics::waiting::note_elsewhere;
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 
 /// A page ends after this time, with or without matches, so that its caller can show progress and cancel.
 const PAGE_TIME: Duration = Duration::from_secs(1);

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::Args;
 use tokio::sync::Mutex;
 
@@ -11,9 +11,9 @@ use super::delay;
 use super::range::named;
 use super::rounds::Rounds;
 use super::saved::Content;
-use crate::admin::text::{duration_of, time_meant_by, words, When, TIME_DIGITS_MIN};
+use crate::admin::text::{TIME_DIGITS_MIN, When, duration_of, time_meant_by, words};
 use crate::admin::topics::order;
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError, Sent};
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;

@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::bodies::unpacked;
 use crate::admin::record::known_time;
-use crate::admin::{record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, record};
 use crate::client::{Error, Received, Search, Trace, TraceKind};
 use crate::env::Millis;
 use crate::proto::message::system::TRACE_TOPIC;

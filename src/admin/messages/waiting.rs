@@ -6,11 +6,11 @@ use clap::Args;
 use super::explain::{is_unknown, whereabouts};
 use super::list::MessageList;
 use crate::admin::each_broker::of_broker;
-use crate::admin::{record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, record};
 use crate::client::Received;
 use crate::env::Millis;
-use crate::proto::body::whereabouts::{FoundMessage, MessageState};
 use crate::proto::body::BrokerData;
+use crate::proto::body::whereabouts::{FoundMessage, MessageState};
 
 /// The most pages that are read from one broker. Each covers up to 20,000 delayed messages of all topics.
 const PAGES_MAX: usize = 50;

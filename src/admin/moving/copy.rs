@@ -8,9 +8,9 @@ use futures::future::try_join_all;
 use futures::stream::{self, StreamExt, TryStreamExt};
 
 use super::side::{Offsets, Side};
-use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_application_topic, Inventory};
 use crate::admin::Cluster;
+use crate::admin::definition::change::Change;
+use crate::admin::definition::inventory::{Inventory, is_application_topic};
 use crate::client::{Error, IN_FLIGHT};
 use crate::env::Canary;
 use crate::maps::CollectMap;

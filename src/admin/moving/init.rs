@@ -9,11 +9,11 @@ use super::copy::{copy, missing, missing_modes};
 use super::pause;
 use super::side::Side;
 use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_application_topic, users_of, Inventory};
-use crate::admin::definition::{add_desired_topics, keep_backlogs, summary, Difference, Secrets};
+use crate::admin::definition::inventory::{Inventory, is_application_topic, users_of};
+use crate::admin::definition::{Difference, Secrets, add_desired_topics, keep_backlogs, summary};
 use crate::admin::topics::keys::{KeyPlan, OrderedArgs};
 use crate::admin::topics::removal::put_checked;
-use crate::admin::{note, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note};
 
 #[derive(Debug, Args)]
 pub struct InitArgs {

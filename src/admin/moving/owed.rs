@@ -7,18 +7,18 @@ use anyhow::Result;
 use futures::stream::{self, StreamExt, TryStreamExt};
 
 use super::side::{Offsets, Side};
+use crate::admin::Cluster;
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
 use crate::admin::record::known_time;
-use crate::admin::Cluster;
 use crate::broker::admin::timers::TIMER_LAST_DUE;
-use crate::client::{MessageQueue, Scanner, IN_FLIGHT};
+use crate::client::{IN_FLIGHT, MessageQueue, Scanner};
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::body::permission::is_readable;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::names::group_of_retry_topic;
-use crate::proto::message::system::{is_system_group, revive_topic, SCHEDULE_TOPIC};
+use crate::proto::message::system::{SCHEDULE_TOPIC, is_system_group, revive_topic};
 
 /// The group under which Apache's broker reads its revive topic, and the tag of a check point there.
 const REVIVE_GROUP: &str = "CID_RMQ_SYS_REVIVE_GROUP";

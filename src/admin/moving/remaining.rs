@@ -11,14 +11,14 @@ use anyhow::Result;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 
-use super::owed::{self, lags, Queues, Scheduled};
+use super::owed::{self, Queues, Scheduled, lags};
 use super::rules::named;
 use super::side::Side;
 use crate::admin::definition::inventory::is_application_topic;
 use crate::admin::failure::story;
-use crate::admin::text::{count, seconds, span, words, zoned_text, Zone};
+use crate::admin::text::{Zone, count, seconds, span, words, zoned_text};
 use crate::admin::transactions::{self, State};
-use crate::admin::{dead_letters, record, Cluster};
+use crate::admin::{Cluster, dead_letters, record};
 use crate::broker::admin::health::FENCED;
 use crate::env::{Canary, Millis};
 use crate::maps::CollectMap;

@@ -6,25 +6,25 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::copy::missing;
-use super::journal::{Journal, Ordered, Stage, FILE_BYTES_MAX};
-use super::pause::readers::{warn_of_locked_topics, Readers};
-use super::remaining::{rest_after, Patience};
+use super::journal::{FILE_BYTES_MAX, Journal, Ordered, Stage};
+use super::pause::readers::{Readers, warn_of_locked_topics};
+use super::remaining::{Patience, rest_after};
 use super::rules::{named, objections};
 use super::side::Side;
 use super::steps::advance;
 use crate::admin::definition::file::written;
 use crate::admin::definition::inventory::users_of;
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::failure::{self, Kind, story};
 use crate::admin::persist::FAILING_LIMIT;
 use crate::admin::text::{count, span, words};
 use crate::admin::topics::order::is_ordered;
-use crate::admin::{note, record, Cluster, Failure, Needs, Plan};
+use crate::admin::{Cluster, Failure, Needs, Plan, note, record};
 use crate::env::Retry;
-use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
+use crate::proto::body::permission::is_writable;
 use crate::proto::key_queues;
 use crate::store::private_file;
 
@@ -210,7 +210,10 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
             if journal.stage < Stage::Undoing {
                 let moved_from = if journal.paused.is_empty() { Stage::Opening } else { Stage::Reopening };
                 if journal.ordered.is_some() && journal.stage >= moved_from {
-                    note!(cluster, "warning: the keys of ordered topics move back without a pause, so their messages can overtake once");
+                    note!(
+                        cluster,
+                        "warning: the keys of ordered topics move back without a pause, so their messages can overtake once"
+                    );
                 }
                 crate::sometimes!("the undo of a replacement was planned");
                 journal.enter(Stage::Undoing);

@@ -6,11 +6,11 @@ use super::copy::{missing, with_perm};
 use super::journal::{Journal, Stage};
 use super::side::Side;
 use crate::admin::definition::change::Change;
-use crate::admin::definition::inventory::{is_application_topic, Inventory};
+use crate::admin::definition::inventory::{Inventory, is_application_topic};
 use crate::admin::text::words;
 use crate::config::promises::PROMISES;
-use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
+use crate::proto::body::permission::{WRITE, is_writable};
 
 const NAMED_MAX: usize = 10;
 

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 
+use crate::admin::Cluster;
 use crate::admin::definition::inventory::Inventory;
 use crate::admin::each_broker::of_broker;
 use crate::admin::text::duration_of;
-use crate::admin::Cluster;
 use crate::broker::lite::is_lite_parent;
 use crate::config::properties;
 use crate::maps::CollectMap;
-use crate::proto::body::lite::LiteReport;
 use crate::proto::body::TopicConfig;
-use crate::proto::body::{permission, BrokerData};
+use crate::proto::body::lite::LiteReport;
+use crate::proto::body::{BrokerData, permission};
 use crate::proto::remoting::requests::GetLiteTopics;
 
 const BUCKET: &str = "tieredStoreUrl";

@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::copy::{copy, missing, with_perm};
 use super::journal::{Journal, Stage};
-use super::pause::progress::{progress, Progress};
+use super::pause::progress::{Progress, progress};
 use super::pause::stored::put_topics;
 use super::remaining::{self, Patience, Since};
 use super::rules::{moved, moved_key_queues, perms_after_pause, to_open};
@@ -16,11 +16,11 @@ use crate::admin::brokers::drain::set_broker_writable;
 use crate::admin::text::span;
 use crate::admin::topics::order::store_lists;
 use crate::admin::topics::routes::unrouted;
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::env::Canary;
 use crate::maps::CollectMap;
-use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
+use crate::proto::body::permission::{WRITE, is_writable};
 use crate::proto::key_pause::Pause;
 
 /// Takes one step. Returns what the stage is waiting for, or `None` if the next stage has begun. Until the last stage
@@ -104,12 +104,11 @@ impl Step<'_> {
     }
 
     async fn settle(&mut self) -> Result<Option<String>> {
-        if self.journal.since.is_none() {
-            if let awaited @ Some(_) =
+        if self.journal.since.is_none()
+            && let awaited @ Some(_) =
                 self.await_routes(&self.new, &moved(self.journal, &self.old, &self.new), |_| true).await?
-            {
-                return Ok(awaited);
-            }
+        {
+            return Ok(awaited);
         }
         if self.cluster.env.canary(Canary::MoveOpensAtOnce) {
             return Ok(None);
@@ -144,14 +143,13 @@ impl Step<'_> {
             let is_due = |topic: &&TopicConfig| is_writable(topic.perm) || self.journal.since.is_none();
             let Some(topic) = side.has.topics.get(name).filter(is_due) else { continue };
             let mut request = with_perm(topic, topic.perm & !WRITE);
-            if !side.has.pauses.contains_key(name) {
-                if let Some(list) = self.journal.lists.get(name) {
-                    let from = side.has.key_queues.get(name).unwrap_or(list).clone();
-                    let perm_after =
-                        perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
-                    let pause = Pause::new(topic, from, moved_key_queues(self.journal, list), perm_after);
-                    request.attributes.extend([pause.addition()]);
-                }
+            if !side.has.pauses.contains_key(name)
+                && let Some(list) = self.journal.lists.get(name)
+            {
+                let from = side.has.key_queues.get(name).unwrap_or(list).clone();
+                let perm_after = perms_after_pause(self.journal, perms).get(side.name()).copied().unwrap_or(topic.perm);
+                let pause = Pause::new(topic, from, moved_key_queues(self.journal, list), perm_after);
+                request.attributes.extend([pause.addition()]);
             }
             closed.push(request);
         }
@@ -261,10 +259,10 @@ impl Step<'_> {
             self.journal.lists.iter().map(|(topic, it)| (topic.clone(), Some(it.clone()))).collect_map(),
         )
         .await?;
-        if self.journal.paused.keys().any(|topic| self.new.has.pauses.contains_key(topic)) {
-            if let awaited @ Some(_) = self.await_settled(0, "clients to learn of the old queues") {
-                return Ok(awaited);
-            }
+        if self.journal.paused.keys().any(|topic| self.new.has.pauses.contains_key(topic))
+            && let awaited @ Some(_) = self.await_settled(0, "clients to learn of the old queues")
+        {
+            return Ok(awaited);
         }
         self.end_pause().await?;
         let mut topics = moved(self.journal, &self.old, &self.new);

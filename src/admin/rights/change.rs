@@ -3,16 +3,16 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 
 use super::entries;
 use crate::access::{Actions, Entry, Policy, Resource};
 use crate::admin::each_broker::only_master;
 use crate::admin::text::{count, words};
 use crate::admin::users::{not_found, warn};
-use crate::admin::{note, Cluster, Failure};
-use crate::proto::body::access::AclInfo;
+use crate::admin::{Cluster, Failure, note};
 use crate::proto::body::BrokerData;
+use crate::proto::body::access::AclInfo;
 use crate::proto::marks::{self, Row};
 
 pub(super) enum Edit {
@@ -59,10 +59,8 @@ impl Edit {
             Edit::Remove { resource, actions, allows: true } => (resource, *actions, false),
             _ => return Vec::new(),
         };
-        if should_allow {
-            if let Some(why) = resource.idle_reason() {
-                return vec![format!("an entry for {resource} has no effect: {why}")];
-            }
+        if should_allow && let Some(why) = resource.idle_reason() {
+            return vec![format!("an entry for {resource} has no effect: {why}")];
         }
         let decisions = actions.each().filter_map(|action| policy.decide(&resource.right(action)?, None));
         let others: BTreeSet<String> =

@@ -9,11 +9,11 @@ use super::actions;
 use super::change::policy_at;
 use crate::access::{Actions, Kind, Need, Policy, Resource};
 use crate::admin::users::merge_brokers;
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::config::properties;
 use crate::maps::CollectMap;
-use crate::proto::body::access::UserInfo;
 use crate::proto::body::BrokerData;
+use crate::proto::body::access::UserInfo;
 use crate::proto::message::names::is_dlq_topic;
 
 #[derive(Debug, Args)]

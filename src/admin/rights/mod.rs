@@ -3,17 +3,17 @@
 pub(super) mod change;
 pub mod check;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use clap::Args;
 
 use self::change::Edit;
-use super::users::{merge_brokers, ListUsers};
-use crate::access::{subject_user, Actions, Entry, PolicyType, Resource, ENTRIES_MAX};
+use super::users::{ListUsers, merge_brokers};
+use crate::access::{Actions, ENTRIES_MAX, Entry, PolicyType, Resource, subject_user};
 use crate::admin::failure::UsageError;
-use crate::admin::{record, Cluster, Plan};
+use crate::admin::{Cluster, Plan, record};
 use crate::proto::addresses::Addresses;
-use crate::proto::body::access::AclInfo;
 use crate::proto::body::BrokerData;
+use crate::proto::body::access::AclInfo;
 
 #[derive(Debug, Args)]
 pub struct RevokeArgs {

@@ -8,9 +8,9 @@ mod when;
 pub use self::escape::{bounded_line, data_line, escaped, quoted};
 pub use self::json::append_json;
 pub(crate) use self::sentence::sentence;
-pub use self::sentence::{english, Sentence, Value};
+pub use self::sentence::{Sentence, Value, english};
 pub use self::when::{
-    duration_of, seconds, seconds_f64, span, text as time_text, time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN,
+    TIME_DIGITS_MIN, When, Zone, duration_of, seconds, seconds_f64, span, text as time_text, time_meant_by, zoned_text,
 };
 
 /// Formats a command for a hint, with each argument quoted for the shell.
@@ -39,11 +39,7 @@ pub fn option(name: &str, value: &Option<impl ToString>) -> String {
 
 /// ` --NAME` if it is set.
 pub fn flag(name: &str, is_set: bool) -> String {
-    if is_set {
-        format!(" --{name}")
-    } else {
-        String::new()
-    }
+    if is_set { format!(" --{name}") } else { String::new() }
 }
 
 /// Adds `flags` to a command of [`words!`], and rewrites it so that no name that starts with `-` is parsed as an
@@ -79,11 +75,7 @@ pub fn size(bytes: i64) -> String {
         size /= 1024.0;
         unit += 1;
     }
-    if unit == 0 {
-        format!("{bytes} B")
-    } else {
-        format!("{size:.1} {}", units[unit])
-    }
+    if unit == 0 { format!("{bytes} B") } else { format!("{size:.1} {}", units[unit]) }
 }
 
 #[cfg(test)]

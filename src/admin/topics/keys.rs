@@ -9,15 +9,15 @@ use anyhow::Result;
 use clap::Args;
 
 use super::order::{is_ordered, store_lists};
-use crate::admin::moving::pause::readers::{warn_of_locked_topics, Readers};
+use crate::admin::moving::pause::readers::{Readers, warn_of_locked_topics};
 use crate::admin::moving::pause::stored::StoredTopic;
-use crate::admin::moving::{named, pause, Ordered};
+use crate::admin::moving::{Ordered, named, pause};
 use crate::admin::text::seconds;
-use crate::admin::{note, Cluster, Failure, Needs};
+use crate::admin::{Cluster, Failure, Needs, note};
 use crate::client::Error;
 use crate::env::Canary;
 use crate::maps::CollectMap;
-use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::body::permission::{WRITE, is_writable};
 use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::key_queues::{self, KeyQueues};
 
@@ -224,13 +224,19 @@ impl KeyPlan {
             let stays_closed = |it: &&Move| it.is_closed && it.desired.closed.len() == it.desired.queues.len();
             let closed = named(self.moves.iter().filter(stays_closed).map(|it| &it.topic));
             if !closed.is_empty() {
-                note!(cluster, "warning: {closed} stay closed to sends; if a pause has closed them, `metaq topic update TOPIC --perm rw --ordered pause` finishes it");
+                note!(
+                    cluster,
+                    "warning: {closed} stay closed to sends; if a pause has closed them, `metaq topic update TOPIC --perm rw --ordered pause` finishes it"
+                );
             }
             return;
         }
         let moving = named(self.moving().filter(|it| it.moves_keys()).map(|it| &it.topic));
         if !moving.is_empty() {
-            note!(cluster, "warning: the keys of {moving} move to other queues, so their messages can overtake once; `--ordered pause` prevents that");
+            note!(
+                cluster,
+                "warning: the keys of {moving} move to other queues, so their messages can overtake once; `--ordered pause` prevents that"
+            );
         }
         let leaves_out = |it: &&Move| {
             it.desired.list.is_none()
@@ -239,7 +245,10 @@ impl KeyPlan {
         };
         let staying = named(self.moves.iter().filter(leaves_out).map(|it| &it.topic));
         if !staying.is_empty() {
-            note!(cluster, "warning: the keys of {staying} stay in their queues, and do not use every broker; `--ordered pause` spreads them");
+            note!(
+                cluster,
+                "warning: the keys of {staying} stay in their queues, and do not use every broker; `--ordered pause` spreads them"
+            );
         }
     }
 
@@ -334,10 +343,10 @@ pub async fn at_all_brokers<T>(cluster: &Cluster, work: impl AsyncFnOnce(&Cluste
 
 /// The replica groups with a master that may have one of these topics.
 async fn brokers_of(cluster: &Cluster, topics: &[&String]) -> Result<Vec<BrokerData>> {
-    if let [topic] = topics {
-        if let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await {
-            return Ok(Vec::new());
-        }
+    if let [topic] = topics
+        && let Err(Error::NoRoute { .. }) = cluster.admin.route(topic).await
+    {
+        return Ok(Vec::new());
     }
     let roster = cluster.admin.known_groups().await?.roster;
     Ok(roster.into_values().filter(|it| it.routed_master().is_some()).filter_map(|it| it.routed).collect())

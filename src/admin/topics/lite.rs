@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::{record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, record};
 use crate::broker::lite::is_lite_parent;
 use crate::client::Error;
 use crate::env::Millis;
@@ -89,18 +89,18 @@ pub async fn show(cluster: Cluster, args: ShowLite) -> Result<LiteTopics> {
         }
         rows.extend(report.rows.into_iter().map(|row| (broker.clone(), row)));
     }
-    if groups.is_empty() {
-        if let Some(group) = group {
-            return Err(Failure::not_found(format!("{topic} has no lite group {group} that you may see")).into());
-        }
+    if groups.is_empty()
+        && let Some(group) = group
+    {
+        return Err(Failure::not_found(format!("{topic} has no lite group {group} that you may see")).into());
     }
-    if names == 0 {
-        if let Some(name) = name {
-            return Err(Failure::not_found(format!(
-                "{topic} has no lite topic {name}: it has got no message, or has expired"
-            ))
-            .into());
-        }
+    if names == 0
+        && let Some(name) = name
+    {
+        return Err(Failure::not_found(format!(
+            "{topic} has no lite topic {name}: it has got no message, or has expired"
+        ))
+        .into());
     }
     rows.sort_by_key(|(_, row)| Reverse(row.weight()));
     let lags = rows.into_iter().take(ROWS_MAX).map(lag).collect();

@@ -17,16 +17,16 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::moving::rules::named;
-use crate::admin::record::{known_time, Pairs};
+use crate::admin::record::{Pairs, known_time};
 use crate::admin::text::{count, words};
-use crate::admin::{record, Cluster};
+use crate::admin::{Cluster, record};
 use crate::client::Wanted;
 use crate::env::Millis;
 use crate::proto::body::reports::{TopicFigures, TopicReport};
 use crate::proto::body::stats::TopicOffset;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
-use crate::proto::body::{permission, TopicConfig};
-use crate::proto::message::names::{group_of_marks_topic, is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
+use crate::proto::body::{TopicConfig, permission};
+use crate::proto::message::names::{REPLY_SUFFIX, group_of_marks_topic, is_dlq_topic, is_retry_topic};
 use crate::proto::message::system::{is_system_group, is_system_topic};
 
 #[derive(Debug, Args)]

@@ -11,13 +11,13 @@ use super::keys::at_all_brokers;
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::pause::refuse_paused;
 use crate::admin::text::words;
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::broker::topics::QUEUES_MAX;
 use crate::client::Error;
 use crate::maps::CollectMap;
 use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
 use crate::proto::error_texts;
-use crate::proto::key_queues::{self, KeyQueues, ATTRIBUTE};
+use crate::proto::key_queues::{self, ATTRIBUTE, KeyQueues};
 use crate::proto::marks::{Edit, KeptFields, Row};
 use crate::proto::remoting::response;
 

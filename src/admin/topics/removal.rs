@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::shrink::Backlog;
 use crate::admin::persist::ask_again;
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::client::MessageQueue;
 use crate::proto::body::TopicConfig;
 
@@ -78,7 +78,10 @@ impl Removal {
 
     fn note_kept(&self, cluster: &Cluster, topic: &str) {
         let broker = &self.broker;
-        note!(cluster, "note: the removed queues of {topic} on {broker} stay readable: messages have just arrived; repeat this once they are drained");
+        note!(
+            cluster,
+            "note: the removed queues of {topic} on {broker} stay readable: messages have just arrived; repeat this once they are drained"
+        );
     }
 }
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 use anyhow::Result;
 
 use crate::admin::text::{count, words};
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::client::Error;
 use crate::maps::CollectMap;
 use crate::proto::body::TopicConfig;
@@ -17,7 +17,10 @@ use crate::proto::message::system::is_system_group;
 pub fn warn_of_unread_queues(cluster: &Cluster, broker: &str, config: &TopicConfig) {
     let TopicConfig { topic_name, read_queue_nums: read, write_queue_nums: written, .. } = config;
     if written > read {
-        note!(cluster, "warning: {topic_name} on {broker} gets {written} write queues and {read} read queues, so consumers miss messages");
+        note!(
+            cluster,
+            "warning: {topic_name} on {broker} gets {written} write queues and {read} read queues, so consumers miss messages"
+        );
     }
 }
 
@@ -33,7 +36,10 @@ pub async fn warn_of_hidden_messages(cluster: &Cluster, broker: &str, readable: 
         Err(_) => "may hold messages".to_owned(),
     };
     let restore = cluster.command(&restore_queues_command(topic, readable, broker, cluster.is_one_broker()));
-    note!(cluster, "warning: the removed queues of {topic} on {broker} {held}, which groups that pull cannot read or replay; {restore} brings the queues back");
+    note!(
+        cluster,
+        "warning: the removed queues of {topic} on {broker} {held}, which groups that pull cannot read or replay; {restore} brings the queues back"
+    );
 }
 
 /// The command that brings a topic's removed queues back at one broker. Without `-b`, it could lower the read queues of
@@ -45,11 +51,7 @@ pub(in crate::admin) fn restore_queues_command(
     is_of_one_broker: bool,
 ) -> String {
     let update = words!("topic update {} --read-queues {}", topic, read_queues);
-    if is_of_one_broker {
-        update
-    } else {
-        update + &words!(" -b {}", broker)
-    }
+    if is_of_one_broker { update } else { update + &words!(" -b {}", broker) }
 }
 
 /// The offsets of the stored messages, by queue id, in those of `queues` that are not empty.

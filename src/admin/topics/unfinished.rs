@@ -6,8 +6,8 @@ use anyhow::Result;
 
 use super::keys::OrderedArgs;
 use super::order::{configs_at, is_ordered};
-use crate::admin::moving::{named, Ordered};
-use crate::admin::{note, Cluster};
+use crate::admin::moving::{Ordered, named};
+use crate::admin::{Cluster, note};
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{BrokerData, TopicConfig};
 use crate::proto::key_queues;

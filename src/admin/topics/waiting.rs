@@ -1,8 +1,8 @@
 //! Reports a topic's messages that its queues do not show: delayed, in open transactions, or in removed queues.
 
-use super::{name_removed_queues, reports, Queue};
-use crate::admin::text::{count, span, words};
+use super::{Queue, name_removed_queues, reports};
 use crate::admin::Cluster;
+use crate::admin::text::{count, span, words};
 use crate::env::Millis;
 use crate::proto::body::reports::{TopicReport, Waiting};
 

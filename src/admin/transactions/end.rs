@@ -5,8 +5,8 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::scan::{Open, State};
-use super::{find, OneTransaction, Transaction};
-use crate::admin::{note, Cluster, Failure, Plan};
+use super::{OneTransaction, Transaction, find};
+use crate::admin::{Cluster, Failure, Plan, note};
 use crate::client::LocalTransaction;
 
 /// How long to wait for a given-up transaction to be reopened.

@@ -8,11 +8,11 @@ use clap::Args;
 
 pub use self::end::{commit, rollback};
 pub use self::scan::State;
-pub(super) use self::scan::{scan, Open};
+pub(super) use self::scan::{Open, scan};
 use super::messages::merge::Merge;
 use super::messages::range::Range;
 use super::messages::records::MessageDetails;
-use crate::admin::{record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, record};
 use crate::env::Millis;
 use crate::proto::message::properties;
 

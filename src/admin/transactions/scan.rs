@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use crate::admin::messages::merge::{weight, Merge};
-use crate::admin::messages::range::Range;
 use crate::admin::Cluster;
-use crate::broker::transaction::{named_by_op, transaction_of, TransactionId};
+use crate::admin::messages::merge::{Merge, weight};
+use crate::admin::messages::range::Range;
+use crate::broker::transaction::{TransactionId, named_by_op, transaction_of};
 use crate::client::{Error, MessageQueue, Received};
 use crate::proto::message::record::body_crc;
 use crate::proto::message::system;

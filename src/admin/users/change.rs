@@ -8,15 +8,15 @@ use std::cell::Cell;
 use anyhow::Result;
 
 use super::survey::{Step, Survey};
-use super::{warn, Secret};
+use super::{Secret, warn};
 use crate::admin::failure::is_transient;
 use crate::admin::text::count;
-use crate::admin::{limits, note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, limits, note};
 use crate::client::{Credentials, Error};
-use crate::proto::body::access::UserInfo;
 use crate::proto::body::BrokerData;
+use crate::proto::body::access::UserInfo;
 use crate::proto::marks::{Edit, Row};
-use crate::proto::remoting::{request, Reason};
+use crate::proto::remoting::{Reason, request};
 use crate::server::new_secret;
 
 /// Sends the request with this `code` to every master. `done` is the verb of the closing note.

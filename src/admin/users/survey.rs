@@ -9,12 +9,12 @@ use futures::future::join_all;
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
 use crate::admin::text::words;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::maps::CollectMap;
 use crate::proto::body::access::{UserInfo, UserLimits};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::marks::Row;
-use crate::proto::remoting::{own_request, request, Reason};
+use crate::proto::remoting::{Reason, own_request, request};
 use crate::proto::roster::Listed;
 
 /// How a master gets the new secret.
@@ -110,7 +110,7 @@ async fn step_for(cluster: &Cluster, master: &str, code: i32, info: &UserInfo) -
     let creates = code == request::AUTH_CREATE_USER;
     let (users, acls) = match cluster.admin.users_at(master).await {
         Err(error) if error.reason() == Some(Reason::Unauthenticated) => {
-            return Some(if is_own && !creates { Step::Copy } else { Step::ExpectRefusal })
+            return Some(if is_own && !creates { Step::Copy } else { Step::ExpectRefusal });
         }
         tables => tables.ok()?,
     };

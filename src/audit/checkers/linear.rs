@@ -148,7 +148,10 @@ mod tests {
                 ("write 1 r 5, wrote 1, read 2 r, told 2 4", "nobody wrote this"),
                 ("write 1 r 5, wrote 1, read 2 r, told 2 none", "it was there before the question"),
                 ("read 1 r, told 1 7", "a register begins without a value"),
-                ("write 1 r 5, wrote 1, write 2 r 6, wrote 2, read 3 r, told 3 5", "the newer value was told of before"),
+                (
+                    "write 1 r 5, wrote 1, write 2 r 6, wrote 2, read 3 r, told 3 5",
+                    "the newer value was told of before",
+                ),
                 ("write 1 r 5, read 2 r, told 2 5, read 3 r, told 3 none, wrote 1", "the second reader saw less"),
                 ("write 1 r 5, refused! 1, read 2 r, told 2 5", "what was refused had an effect"),
                 (

@@ -16,16 +16,17 @@ pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
     for (at, event) in history {
         match event {
             Event::Locked(group, client, queue, until) => {
-                if let Some((other, trusts)) = holders.get(&(group, queue)) {
-                    if *other != client && trusts > at {
-                        let finding = format!(
-                            "{client} locked {queue} of {group} at {:.3} s, but the lease of {other} lasts until \
+                if let Some((other, trusts)) = holders.get(&(group, queue))
+                    && *other != client
+                    && trusts > at
+                {
+                    let finding = format!(
+                        "{client} locked {queue} of {group} at {:.3} s, but the lease of {other} lasts until \
                              {:.3} s",
-                            at.as_secs_f64(),
-                            trusts.as_secs_f64()
-                        );
-                        return Err(Violation::new("a lock has one holder", finding));
-                    }
+                        at.as_secs_f64(),
+                        trusts.as_secs_f64()
+                    );
+                    return Err(Violation::new("a lock has one holder", finding));
                 }
                 holders.insert((group, queue), (client, *until));
             }

@@ -35,7 +35,7 @@ pub use consumed::{commits_consumed, everything_consumed};
 pub use dead::dead_letters;
 pub use delayed::{delayed_kept, delayed_on_time};
 pub use delivered::all_delivered;
-pub use filtered::{filtered, Wants};
+pub use filtered::{Wants, filtered};
 pub use follow::follow;
 pub use intact::messages_intact;
 pub use kept::{acknowledged_kept, synced_kept};
@@ -52,7 +52,7 @@ pub use retried::handed_back_again;
 pub use skipped::nothing_skipped;
 pub use soon::{delayed_soon, delivered_soon, sends_end, works_again};
 pub use timed::{timed_kept, timed_on_time};
-pub use transactions::{transactions_as_decided, Promises};
+pub use transactions::{Promises, transactions_as_decided};
 
 /// A violation of a guarantee, found in a history.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -110,10 +110,11 @@ pub fn delayed_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Resu
     for group in groups {
         let mut got: BTreeMap<u64, Duration> = BTreeMap::new();
         for (at, event) in history {
-            if let Event::Consumed(by, message, _) = event {
-                if **by == **group && due.contains_key(message) {
-                    got.entry(*message).or_insert(*at);
-                }
+            if let Event::Consumed(by, message, _) = event
+                && **by == **group
+                && due.contains_key(message)
+            {
+                got.entry(*message).or_insert(*at);
             }
         }
         let late = |(message, due): &(&u64, &Duration)| got.get(message).copied().unwrap_or(ended) > **due + limit;

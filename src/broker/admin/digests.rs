@@ -13,7 +13,7 @@ use crate::broker::attributes::CREATOR;
 use crate::broker::groups::GroupView;
 use crate::env::Credentials;
 use crate::proto::body::TopicConfig;
-use crate::proto::message::names::{group_of_marks_topic, is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
+use crate::proto::message::names::{REPLY_SUFFIX, group_of_marks_topic, is_dlq_topic, is_retry_topic};
 use crate::proto::message::system::is_system_topic;
 
 /// The key of GET_BROKER_RUNTIME_INFO for [`of_users`].

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::env::Millis;
-use crate::proto::body::reports::{MinuteSample, MINUTE_MS};
+use crate::proto::body::reports::{MINUTE_MS, MinuteSample};
 
 const MINUTES: usize = 60;
 /// The most group or topic names sampled per metric. A further name gets no samples until another one is dropped.

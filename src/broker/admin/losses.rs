@@ -3,7 +3,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::recent::{RecentCounts, HOUR_MS};
+use super::recent::{HOUR_MS, RecentCounts};
 use crate::broker::Report;
 use crate::env::Millis;
 

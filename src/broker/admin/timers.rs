@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::env::Millis;
+use crate::proto::QueueOffset;
 use crate::proto::body::DataVersion;
 use crate::proto::message::system;
-use crate::proto::QueueOffset;
 
 /// A metaq-only key of GET_BROKER_RUNTIME_INFO: when the last timed message is due.
 pub(crate) const TIMER_LAST_DUE: &str = "timerLastDueTimestamp";

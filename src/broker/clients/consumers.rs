@@ -25,7 +25,7 @@ use self::mixed::Way;
 pub(crate) use self::retry_limits::RetryLimit;
 use self::retry_limits::RetryLimits;
 use super::conflict::{self, Conflict};
-use super::{Connection, Expired, EXPIRY_MS};
+use super::{Connection, EXPIRY_MS, Expired};
 
 /// The most subscriptions of one member that are kept.
 pub const SUBSCRIPTIONS_MAX: usize = 4096;

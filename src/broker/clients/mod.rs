@@ -19,9 +19,9 @@ use super::{ConnectionId, Effect, Report};
 
 pub use compensation::PullSubscriptions;
 pub use conflict::Conflict;
-pub(crate) use consumers::{is_library_id, CopiedSubscription, RetryLimit};
 pub use consumers::{ConsumerGroups, GroupInfo, Member, Registration, Subscribed, Subscription};
-pub use heartbeat::{on_heartbeat, HeartbeatReply, HeartbeatTables, UNIT_SUBSCRIPTION};
+pub(crate) use consumers::{CopiedSubscription, RetryLimit, is_library_id};
+pub use heartbeat::{HeartbeatReply, HeartbeatTables, UNIT_SUBSCRIPTION, on_heartbeat};
 pub use notices::{Notices, TELL_EVERY_MS};
 pub use producers::{Producer, ProducerGroups};
 

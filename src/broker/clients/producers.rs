@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::broker::ConnectionId;
 use crate::env::Millis;
 
-use super::{Connection, Expired, EXPIRY_MS};
+use super::{Connection, EXPIRY_MS, Expired};
 
 /// One member of a producer group.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use crate::env::Millis;
 use crate::proto::message::properties::{
     self, DELAY, REAL_QUEUE_ID, REAL_TOPIC, TIMER_OUT_MS, TIMER_QUEUE_OFFSET, TIMER_ROLL_TIMES, UNIQ_KEY,
 };
-use crate::proto::message::{system, RecordView};
+use crate::proto::message::{RecordView, system};
 
 /// The copies of delayed messages in a part of the log.
 #[derive(Debug, Default)]
@@ -80,9 +80,9 @@ fn fingerprint(record: &RecordView<'_>, exit: &Exit<'_>) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::broker::delay::{due_message, to_timer, REPLACED_FOR_TIMER};
+    use crate::broker::delay::{REPLACED_FOR_TIMER, due_message, to_timer};
     use crate::proto::message::properties::Edit;
-    use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+    use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
     const DUE: Millis = Millis(5_500);

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
-use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::DueSecond;
+use crate::broker::timer::record::TIMER_QUEUE;
 use crate::env::Millis;
-use crate::proto::message::{encode, hash, properties, system, DelayLevels, RecordView};
 use crate::proto::QueueOffset;
+use crate::proto::message::{DelayLevels, RecordView, encode, hash, properties, system};
 
 /// The destination of a due message. Everything else is copied unchanged from the stored record: body, flags, born time
 /// and host, reconsume times and all properties, including `DELAY`, `REAL_TOPIC` and `REAL_QID`. The copy bypasses the
@@ -130,7 +130,7 @@ fn find<'a>(text: &Cow<'a, str>, name: &str) -> Option<Cow<'a, str>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{parse, BodyCrc, Parsed};
+    use crate::proto::message::{BodyCrc, Parsed, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 

@@ -9,9 +9,9 @@ mod snapshot;
 mod tests;
 
 pub(crate) use copies::Copies;
-pub use due::{due_message, real_destination, DueError, DueMessage};
-pub(crate) use due::{to_timer, REPLACED_FOR_TIMER};
+pub use due::{DueError, DueMessage, due_message, real_destination};
+pub(crate) use due::{REPLACED_FOR_TIMER, to_timer};
 pub(crate) use retries::WaitingRetries;
-pub use scheduler::{DelayEntry, DelayScheduler, Due, Now, QueueRange, BATCH_MAX};
+pub use scheduler::{BATCH_MAX, DelayEntry, DelayScheduler, Due, Now, QueueRange};
 pub(crate) use snapshot::saved_position;
 pub use snapshot::saved_progress;

@@ -12,11 +12,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::{Effect, Report};
-use crate::env::{invariant, Millis};
+use crate::env::{Millis, invariant};
 use crate::maps::CollectMap;
 use crate::proto::body::DataVersion;
-use crate::proto::message::delay_levels::LEVELS_MAX;
 use crate::proto::message::DelayLevels;
+use crate::proto::message::delay_levels::LEVELS_MAX;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The most entries of one level handed out at a time.

@@ -36,7 +36,7 @@ impl ByteBudget {
     /// nothing else is in flight, so a small budget slows large messages down but does not block them.
     pub(super) fn take(&self, bytes: usize) -> bool {
         let fits = |used: usize| (used == 0 || used.saturating_add(bytes) <= self.shared.limit).then(|| used + bytes);
-        let taken = self.shared.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok();
+        let taken = self.shared.used.try_update(Ordering::Relaxed, Ordering::Relaxed, fits).is_ok();
         if !taken {
             self.shared.refused.fetch_add(1, Ordering::Relaxed);
         }

@@ -5,8 +5,8 @@
 //! Neither does a wall clock that is set forward while the master runs: the monotonic clock bounds each idle time, and
 //! the next scan corrects the saved one.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use super::{GroupTable, GroupView};
 use crate::broker::Effect;

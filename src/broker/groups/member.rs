@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::GroupTable;
-use crate::broker::table_copy::Delta;
 use crate::broker::Effect;
+use crate::broker::table_copy::Delta;
 use crate::proto::body::group_history::{GroupEntry, StartChange, StoredGroups};
 
 impl GroupTable {

@@ -12,16 +12,16 @@ use std::sync::Arc;
 
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupEntry, GroupHistory, StoredGroups};
-use crate::proto::body::{permission, DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
+use crate::proto::body::{DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper, permission};
 use crate::proto::message::{names, system};
-use crate::proto::pages::{page_of, NumberedPage};
+use crate::proto::pages::{NumberedPage, page_of};
 
 use self::idle::LastUse;
 use self::starts::Starts;
-use super::attributes::{alter, STORED_GROUP_ATTRIBUTES};
+use super::attributes::{STORED_GROUP_ATTRIBUTES, alter};
 use super::changes::Changes;
 use super::directory::Directory;
-use super::metadata_sync::{take_over, Table};
+use super::metadata_sync::{Table, take_over};
 use super::role::Role;
 use super::throttle::Limit;
 use super::{BrokerError, Effect};

@@ -49,7 +49,7 @@ mod tests {
     use crate::env::Millis;
     use crate::proto::body::group_history::{GroupStart, StoredGroups, TopicDeletion};
     use crate::proto::body::{SimpleSubscriptionData, SubscriptionGroupWrapper};
-    use crate::proto::pages::{Paged, PAGE_BYTES};
+    use crate::proto::pages::{PAGE_BYTES, Paged};
 
     const WALL: Millis = Millis(1_700_000_000_000);
 

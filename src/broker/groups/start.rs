@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use super::GroupView;
-use crate::broker::lite::LiteGroup;
 use crate::broker::BrokerError;
+use crate::broker::lite::LiteGroup;
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupStart, Readers, TopicDeletion};
 use crate::proto::body::{ConsumeFromWhere, ConsumeType, MessageModel, SubscriptionGroupConfig};
@@ -174,11 +174,7 @@ pub(crate) fn new_start(policy: Option<StartPolicy>, requested: RequestedStart, 
 /// at some moment while this one was within `during`. Returns 0 if the clocks may agree. Otherwise returns the lowest
 /// shift that fits, so that a converted start time errs towards too early, which skips no message.
 pub(crate) fn clock_shift(theirs: Millis, during: RangeInclusive<Millis>) -> i64 {
-    if during.contains(&theirs) {
-        0
-    } else {
-        during.start().0.saturating_sub(theirs.0)
-    }
+    if during.contains(&theirs) { 0 } else { during.start().0.saturating_sub(theirs.0) }
 }
 
 /// Converts another master's start position to this master's clock.

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::GroupTable;
 use super::size::TOPICS_MAX;
 use super::start::merged;
-use super::GroupTable;
 use crate::broker::Effect;
 use crate::env::Millis;
 use crate::proto::body::group_history::{GroupStart, Readers, StartChange, TopicDeletion};

@@ -10,8 +10,8 @@ use smallvec::SmallVec;
 
 use super::ready::Ready;
 use super::subscribers::Subscribers;
-use crate::broker::pop::Holder;
 use crate::broker::BrokerError;
+use crate::broker::pop::Holder;
 use crate::env::{ConnectionId, Millis};
 
 /// A client's subscriptions expire this long after its last subscription or receive request.
@@ -251,7 +251,7 @@ impl Subscriptions {
         parent: &Arc<str>,
         only: Option<&str>,
         name: &Arc<str>,
-    ) -> SmallVec<[Arc<str>; 2]> {
+    ) -> SmallVec<Arc<str>, 2> {
         let mut woken = SmallVec::new();
         let groups = self.groups.get_mut(parent).into_iter().flatten();
         for (_, group) in groups.filter(|(group, _)| only.is_none_or(|only| only == &***group)) {

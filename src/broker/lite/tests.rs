@@ -2,8 +2,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::subscriptions::*;
-use crate::broker::pop::Holder;
 use crate::broker::BrokerError;
+use crate::broker::pop::Holder;
 use crate::env::{ConnectionId, Millis};
 
 const SHARED: Terms = Terms { quota: 2, all: 400, is_exclusive: false };

@@ -5,11 +5,11 @@
 use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
-use super::{QueueLocks, SavedLocks, LEASE_WITHOUT_CONNECTION_MS, UNKNOWN_MS};
+use super::{LEASE_WITHOUT_CONNECTION_MS, QueueLocks, SavedLocks, UNKNOWN_MS};
 use crate::broker::{Effect, QueueKey};
 use crate::env::Millis;
 use crate::proto::body::{from_slice, to_vec};
-use crate::proto::pages::{json_len, Paged};
+use crate::proto::pages::{Paged, json_len};
 
 /// The master lease: an elected master grants and renews locks for this long after it sent a check that it is still the
 /// master, once the whole in-sync set or a majority of the controllers has confirmed that check.

@@ -21,7 +21,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::env::{invariant, Canaries, Canary, Millis};
+use crate::env::{Canaries, Canary, Millis, invariant};
 
 use super::{ConnectionId, QueueKey};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Lock, QueueLocks, LEASE_WITHOUT_CONNECTION_MS, UNKNOWN_MS};
+use super::{LEASE_WITHOUT_CONNECTION_MS, Lock, QueueLocks, UNKNOWN_MS};
 use crate::broker::QueueKey;
 use crate::env::{Canary, Millis};
 use crate::proto::body::config_files::ConfigFile;

@@ -4,7 +4,7 @@ use wasmi::{
     CompilationMode, Config, Engine, Error, Linker, Memory, Module, Store, StoreLimits, StoreLimitsBuilder, TypedFunc,
 };
 
-use super::{Decision, ModuleError, FUEL};
+use super::{Decision, FUEL, ModuleError};
 
 /// The limit on a module's linear memory: room for the largest usual message, and for the stack that compilers give a
 /// module.

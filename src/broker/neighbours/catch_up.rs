@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::attributes;
-use crate::proto::body::{permission, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig, permission};
 use crate::proto::marks::{PendingChange, Row, Served};
 use crate::proto::roster::Listed;
 use crate::proto::{key_pause, key_queues};

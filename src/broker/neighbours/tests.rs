@@ -1,17 +1,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::catch_up::{can_copy_from, group_update, read_permissions, topic_update, CatchUp};
+use super::catch_up::{CatchUp, can_copy_from, group_update, read_permissions, topic_update};
 use super::first_users::{has_stale_users, must_ask};
-use super::key_lists::{are_routes_complete, KeyLists};
-use super::late_queues::{consumers, LateQueues, Queues, Reason};
+use super::key_lists::{KeyLists, are_routes_complete};
+use super::late_queues::{LateQueues, Queues, Reason, consumers};
 use super::pace::Pace;
 use crate::broker::attributes::CREATOR;
 use crate::broker::topics::{TopicRules, TopicTable};
 use crate::env::Millis;
 use crate::proto::body::{
-    permission, BrokerData, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig,
-    TopicConfigSerializeWrapper, TopicRouteData,
+    BrokerData, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig, TopicConfigSerializeWrapper,
+    TopicRouteData, permission,
 };
 use crate::proto::controller::Group;
 use crate::proto::key_queues;

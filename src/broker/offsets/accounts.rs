@@ -10,7 +10,7 @@ use super::reuse::{self, Reuse};
 use super::{OffsetTable, Position};
 use crate::broker::{Effect, QueueKey};
 use crate::env::{ConnectionId, Millis};
-use crate::proto::body::misses::{Miss, MissCause, QueueMisses, LITE_QUEUE};
+use crate::proto::body::misses::{LITE_QUEUE, Miss, MissCause, QueueMisses};
 use crate::proto::message::system::is_system_group;
 
 /// The most responses to the requests 29 and 30 that are remembered.

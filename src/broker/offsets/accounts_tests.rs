@@ -5,7 +5,7 @@ use super::*;
 use crate::env::ConnectionId;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::misses::MissCause::{self, RefusedSendBack, RemovedQueue, Retention, Seek};
-use crate::proto::body::misses::{Miss, MissedLiteTopic, LITE_QUEUE};
+use crate::proto::body::misses::{LITE_QUEUE, Miss, MissedLiteTopic};
 
 const NOW: Millis = Millis(1_000);
 const WALL: Millis = Millis(1_800_000_000_000);

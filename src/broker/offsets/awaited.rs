@@ -7,8 +7,8 @@ use super::snapshot::stored_accounts;
 use super::{Effect, OffsetTable, Position};
 use crate::env::Millis;
 use crate::maps::CollectMap;
-use crate::proto::body::accounts::{OffsetEntries, OffsetEntry, StoredOffsets};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
+use crate::proto::body::accounts::{OffsetEntries, OffsetEntry, StoredOffsets};
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 
 impl OffsetTable {

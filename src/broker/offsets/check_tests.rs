@@ -5,7 +5,7 @@ mod leading;
 mod marks;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::env::ConnectionId;

@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::env::{Canary, Millis, debug_invariant};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
 use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 

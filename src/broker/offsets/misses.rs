@@ -25,7 +25,7 @@ impl Miss {
 
     /// The parts of this range below and above `offsets`. Of a merged range, each part keeps the highest count that it
     /// can have, and both together no more than the whole had.
-    fn without(&self, offsets: &Range<i64>) -> impl Iterator<Item = Miss> {
+    fn without(&self, offsets: &Range<i64>) -> impl Iterator<Item = Miss> + use<> {
         let below = self.from..self.to.min(offsets.start);
         let above = self.from.max(offsets.end)..self.to;
         let count_above = (above.end.saturating_sub(above.start)).min(self.count - i64::from(!below.is_empty())).max(0);

@@ -37,17 +37,17 @@ use super::topics::TopicView;
 use super::{BrokerError, Effect, QueueKey, Report};
 
 use accounts::Marks;
-pub(crate) use accounts::{is_accounted, TakeOver};
+pub(crate) use accounts::{TakeOver, is_accounted};
 pub(crate) use check::{Admission, Lead, Reader, Visit};
 pub(crate) use first::First;
 use follow::Following;
 pub use follow::Teller;
 pub(crate) use hand_over::HandOver;
-pub(crate) use pace::{Activity, Pace, PACE_WINDOW_MS};
+pub(crate) use pace::{Activity, PACE_WINDOW_MS, Pace};
 use position::Position;
-pub use position::{Commit, Who, RESET_GUARD_MS};
-pub use reset::{reset_target, ResetRequest};
-pub use snapshot::{lower_to_ends, Lowered};
+pub use position::{Commit, RESET_GUARD_MS, Who};
+pub use reset::{ResetRequest, reset_target};
+pub use snapshot::{Lowered, lower_to_ends};
 
 /// The offsets of all groups. `now` is monotonic time.
 #[derive(Debug)]

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use super::check::{Account, Frontier};
 use super::{Activity, HandOver};
-use crate::env::{debug_invariant, Millis};
+use crate::env::{Millis, debug_invariant};
 use crate::proto::body::misses::MissCause;
 
 /// How long a reset is protected against older commits after the first pull response that reports it, and again after

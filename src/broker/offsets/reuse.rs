@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::check::{Reader, Visit};
 use super::RESET_GUARD_MS;
+use super::check::{Reader, Visit};
 use crate::broker::clients::is_library_id;
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::accounts::BroadcastReuse;
@@ -133,11 +133,12 @@ impl Reuse {
         if is_changed {
             self.followed = Some(visit.now);
         }
-        if let Some((broadcast, file)) = self.broadcast.as_mut().and_then(|it| Some((it, offset_file(visit)?))) {
-            if !broadcast.followers.contains(&file) && broadcast.followers.len() < CONNECTIONS_MAX {
-                broadcast.followers.push(file);
-                is_changed = true;
-            }
+        if let Some((broadcast, file)) = self.broadcast.as_mut().and_then(|it| Some((it, offset_file(visit)?)))
+            && !broadcast.followers.contains(&file)
+            && broadcast.followers.len() < CONNECTIONS_MAX
+        {
+            broadcast.followers.push(file);
+            is_changed = true;
         }
         is_changed
     }

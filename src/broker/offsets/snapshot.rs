@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use crate::env::Millis;
 use crate::maps::CollectMap;
-use crate::proto::body::accounts::{AccountTable, StoredAccounts, StoredOffsets};
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
-use crate::proto::pages::{json_len, Paged};
+use crate::proto::body::accounts::{AccountTable, StoredAccounts, StoredOffsets};
+use crate::proto::pages::{Paged, json_len};
 
 use super::misses::Misses;
 use super::reuse::Reuse;

@@ -1,6 +1,6 @@
 use super::*;
-use crate::proto::body::config_files::ConfigFile;
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
+use crate::proto::body::config_files::ConfigFile;
 
 const NOW: Millis = Millis(1000);
 const WALL: Millis = Millis(1_700_000_000_000);

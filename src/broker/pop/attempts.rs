@@ -4,11 +4,11 @@
 //! The ids are stored as a message property of a record of the POP journal (the log of deliveries and acks), and not in
 //! its body. So releases that do not know them can still read the record.
 
-use base64::engine::general_purpose::STANDARD_NO_PAD;
 use base64::Engine;
+use base64::engine::general_purpose::STANDARD_NO_PAD;
 use serde::{Deserialize, Serialize};
 
-use super::journal::{put, take, Run};
+use super::journal::{Run, put, take};
 use super::{Number, Token};
 use crate::proto::message::properties;
 

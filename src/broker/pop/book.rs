@@ -17,12 +17,12 @@ pub(crate) use leases::{DeadLettering, Handle, Pick, Terms, Validity};
 pub use snapshot::PopSnapshot;
 
 use super::attempts::Attempt;
-use super::checkpoints::{state_bytes, Checkpoints};
+use super::checkpoints::{Checkpoints, state_bytes};
 use super::ledger::{Moment, Open, Phase, Scope};
 use super::{Ledger, Number, Op, Place, Token, Turn};
-use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
-use crate::env::{debug_invariant, Canaries, Canary, Millis};
+use crate::broker::offsets::Pace;
+use crate::env::{Canaries, Canary, Millis, debug_invariant};
 use crate::proto::PhysicalOffset;
 
 #[derive(Debug, Default)]
@@ -84,8 +84,7 @@ impl Book {
     /// Sets the commit log's segment size. With small segments, the snapshots of the groups' POP state are rewritten to
     /// the journal sooner: after a quarter of a segment.
     pub(crate) fn fit_to_segments(&mut self, segment_bytes: u64) {
-        self.checkpoints.segment_bytes =
-            Some(segment_bytes).filter(|_| !self.canaries.has(Canary::PopStatesNotRewritten));
+        self.checkpoints.segment_bytes = (!self.canaries.has(Canary::PopStatesNotRewritten)).then_some(segment_bytes);
     }
 
     /// The number of ledgers, each of which is one group's POP state in one queue or lite topic.

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::journal::{Hidden, Listed, Op};
-use super::{Holder, BATCH_MAX, INVISIBLE_MS_MAX, SPAN_MAX};
-use crate::broker::offsets::Pace;
+use super::{BATCH_MAX, Holder, INVISIBLE_MS_MAX, SPAN_MAX};
 use crate::broker::QueueKey;
-use crate::env::{debug_invariant, Millis};
+use crate::broker::offsets::Pace;
+use crate::env::{Millis, debug_invariant};
 
 /// How long an auto-renewed lease lasts after its client's last activity, or after the broker's start.
 pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;

@@ -16,8 +16,8 @@ mod tests;
 pub use book::PopSnapshot;
 pub(crate) use book::{Book, DeadLettering, Handle, Holder, Pick, Terms, Validity};
 pub(crate) use checkpoints::{Place, Turn};
-pub(crate) use journal::{dead_letter_op_record, decode, records, JournalError, Op};
-pub(crate) use ledger::{Batch, Hide, Incarnation, Ledger, Number, Offer, Token, HELD_AFTER_LOSS_MS};
+pub(crate) use journal::{JournalError, Op, dead_letter_op_record, decode, records};
+pub(crate) use ledger::{Batch, HELD_AFTER_LOSS_MS, Hide, Incarnation, Ledger, Number, Offer, Token};
 pub(crate) use replay::{Replay, Stored};
 
 /// The most messages in one POP response.

@@ -4,7 +4,7 @@
 use super::attempts::Attempt;
 use super::journal::Run;
 use super::ledger::{Moment, Open, Phase, Scope};
-use super::{Book, Ledger, Number, Op, Place, Token, BATCH_MAX};
+use super::{BATCH_MAX, Book, Ledger, Number, Op, Place, Token};
 use crate::broker::QueueKey;
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::PhysicalOffset;

@@ -1,7 +1,7 @@
 //! Applies a subscription's filter during a read: to consume queue entries where that suffices, otherwise to records.
 
-use crate::broker::modules::{Module, Modules, FUEL};
 use crate::broker::BrokerError;
+use crate::broker::modules::{FUEL, Module, Modules};
 use crate::proto::filter::Filter;
 use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::{EntryForFilter, MessageFilter};

@@ -21,7 +21,7 @@ use super::{BrokerError, ConnectionId};
 pub use chosen::Chosen;
 pub use expressions::Expressions;
 pub use slave::{hold_ms, verdict_by_role};
-pub use verdict::{report_moved, suggested_broker_id, verdict, Answer, Read, ReadStatus, Verdict};
+pub use verdict::{Answer, Read, ReadStatus, Verdict, report_moved, suggested_broker_id, verdict};
 
 /// The bits of a pull's sysFlag.
 pub mod flag {

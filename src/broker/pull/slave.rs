@@ -6,8 +6,8 @@
 use crate::broker::BrokerError;
 use crate::proto::remoting::codes::response as code;
 
-use super::verdict::{verdict, Answer, Read, ReadStatus, Verdict};
 use super::PullRules;
+use super::verdict::{Answer, Read, ReadStatus, Verdict, verdict};
 
 /// How long a slave holds a pull that is better served by its master, in ms.
 const HOLD_FOR_MASTER_MS: i64 = 500;

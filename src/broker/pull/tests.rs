@@ -6,7 +6,7 @@ use crate::broker::groups::{GroupRules, GroupTable};
 use crate::broker::{Effect, QueueKey, Report};
 use crate::env::Millis;
 use crate::proto::body::{
-    permission, ConsumerData, MessageModel, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig,
+    ConsumerData, MessageModel, SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicConfig, permission,
 };
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::hash::tags_code;

@@ -13,16 +13,16 @@ mod tests;
 use std::net::SocketAddr;
 
 use crate::env::Millis;
-use crate::proto::message::{lite, names, properties, sys_flag, system, DelayLevels};
+use crate::proto::message::{DelayLevels, lite, names, properties, sys_flag, system};
 use crate::proto::remoting::version;
 
+use super::BrokerError;
 use super::groups::GroupView;
 use super::role::Role;
 use super::timer::{DueSecond, TimerRules};
 use super::topics::TopicView;
-use super::BrokerError;
 
-pub use plan::{stamps, BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target};
+pub use plan::{BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target, stamps};
 use plan::{Delay, Half, Lite, SHARED_MAX};
 use scan::{Found, OF_A_RETRY, RESERVED};
 

@@ -1,16 +1,16 @@
 //! The result of validating a send: the topic and queue of its record, and the edits to its properties.
 
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 
-use crate::broker::timer::record::TIMER_QUEUE;
-use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
+use crate::broker::timer::DueSecond;
+use crate::broker::timer::record::TIMER_QUEUE;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::{lite, names, seal, system};
 
 use super::scan::{Found, NO_DELAYED_BATCH, OF_A_RETRY, RESERVED, TIMERS};
-use super::{was_delivered, SendRules};
+use super::{SendRules, was_delivered};
 
 /// The tag code field of a consume queue entry: a tag hash, or a delivery time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -236,7 +236,7 @@ impl BatchPlan<'_> {
             }
             edits
         } else {
-            Edits { list: smallvec![Edit::Append(&self.appended)] }
+            Edits { list: SmallVec::from([Edit::Append(&self.appended)]) }
         };
         let shared_keys = || self.shared.iter().find(|(name, _)| *name == properties::KEYS).map(|(_, value)| *value);
         let keys = found.keys.or_else(shared_keys);
@@ -281,17 +281,13 @@ pub fn stamps(region: &str, trace_on: bool, cluster: &str) -> String {
 }
 
 fn trace(on: bool) -> &'static str {
-    if on {
-        "true"
-    } else {
-        "false"
-    }
+    if on { "true" } else { "false" }
 }
 
 /// Changes to one property text, on the stack unless they are very many.
 #[derive(Clone, Debug)]
 pub struct Edits<'a> {
-    list: SmallVec<[Edit<'a>; EDITS_INLINE]>,
+    list: SmallVec<Edit<'a>, EDITS_INLINE>,
 }
 
 impl<'a> Edits<'a> {

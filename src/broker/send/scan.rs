@@ -1,8 +1,8 @@
 //! Extracts the properties that affect a send, in one pass over a message's property text.
 
+use crate::broker::BrokerError;
 use crate::broker::timer::record::SERVED_MARK;
 use crate::broker::timer::{DueSecond, TimerAsk};
-use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::message::{hash, lite, properties};
 

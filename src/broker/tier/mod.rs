@@ -8,14 +8,14 @@ mod turns;
 
 use std::ops::Range;
 
-pub(crate) use expiry::{deleted_queues, Expiry};
+pub(crate) use expiry::{Expiry, deleted_queues};
 pub(crate) use readers::Readers;
 pub(crate) use retention_policy::DesiredPolicy;
 #[cfg(feature = "operations")]
 pub(crate) use retention_policy::SHORTENING_DELAY_MS;
 pub(crate) use turns::{Turns, Work};
 
-use crate::env::{debug_invariant, Millis};
+use crate::env::{Millis, debug_invariant};
 use crate::proto::tier::{Catalog, KeptBackup, Name, Object, Trash};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;

@@ -18,7 +18,7 @@ use super::drain::{Drain, Item, ItemState, LOAD_MAX};
 use super::trim::Trim;
 use super::wheel::Wheel;
 use crate::broker::delay::Now;
-use crate::env::{debug_invariant, Canaries, Canary, Millis, Threshold};
+use crate::env::{Canaries, Canary, Millis, Threshold, debug_invariant};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{Pending, PendingKind, TimerCheckpoint, Unit, UnitLog, UnitPosition};
 
@@ -107,13 +107,13 @@ impl<L: UnitLog> Timer<L> {
         let mut live: BTreeMap<u64, u64> = BTreeMap::new();
         let file_size = self.log.file_size();
         self.log.walk(&mut |at, unit| {
-            if let Unit::Pending(pending) = unit {
-                if wheel.is_live(at, pending) {
-                    *live.entry(at.0 - at.0 % file_size).or_default() += 1;
-                    pending_count += u64::from(pending.kind != PendingKind::Recall);
-                    if found.contains(&pending.number.0) {
-                        copied.insert(pending.number.0);
-                    }
+            if let Unit::Pending(pending) = unit
+                && wheel.is_live(at, pending)
+            {
+                *live.entry(at.0 - at.0 % file_size).or_default() += 1;
+                pending_count += u64::from(pending.kind != PendingKind::Recall);
+                if found.contains(&pending.number.0) {
+                    copied.insert(pending.number.0);
                 }
             }
             Ok(true)

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 
 use super::accept::DueSecond;
-use crate::broker::delay::{real_destination, DueError, DueMessage};
+use crate::broker::delay::{DueError, DueMessage, real_destination};
 use crate::env::Millis;
-use crate::proto::message::{hash, properties, system, RecallHandle, RecordView};
 use crate::proto::QueueOffset;
+use crate::proto::message::{RecallHandle, RecordView, hash, properties, system};
 use crate::store::timer::{Pending, PendingKind};
 
 /// The queue of the timer topic that holds all its records.
@@ -168,7 +168,7 @@ pub fn recall_text(handle: &RecallHandle, group: &str, due: DueSecond, now: Mill
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+    use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 

@@ -12,7 +12,7 @@ use super::machine::{Timer, TimerDue};
 use crate::broker::delay::Now;
 use crate::env::{Canaries, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::timer::{Pending, PendingKind, Unit, UnitLog, UnitPosition, UNIT_SIZE};
+use crate::store::timer::{Pending, PendingKind, UNIT_SIZE, Unit, UnitLog, UnitPosition};
 
 /// A timer log in memory, with files of three units.
 #[derive(Clone, Debug, Default)]
@@ -42,8 +42,8 @@ impl UnitLog for MemoryLog {
     }
 
     fn walk(&mut self, visit: &mut dyn FnMut(UnitPosition, &Unit) -> io::Result<bool>) -> io::Result<()> {
-        for at in self.begin..self.units.len() {
-            if !visit(UnitPosition((at * UNIT_SIZE) as u64), &self.units[at])? {
+        for (at, unit) in self.units.iter().enumerate().skip(self.begin) {
+            if !visit(UnitPosition((at * UNIT_SIZE) as u64), unit)? {
                 break;
             }
         }

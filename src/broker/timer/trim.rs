@@ -10,7 +10,7 @@ use super::drain::{Item, ItemState};
 use super::machine::{Timer, TimerDue};
 use crate::env::Millis;
 use crate::proto::PhysicalOffset;
-use crate::store::timer::{Pending, Unit, UnitLog, UnitPosition, UNIT_SIZE};
+use crate::store::timer::{Pending, UNIT_SIZE, Unit, UnitLog, UnitPosition};
 
 /// The most timer log entries that one batch of rewrites examines.
 const TRIM_UNITS_MAX: usize = 4096;
@@ -95,7 +95,7 @@ impl<L: UnitLog> Timer<L> {
         for _ in 0..TRIM_UNITS_MAX {
             match self.log.read(at)? {
                 Some(Unit::Pending(pending)) if pending.record >= unwanted || self.stops_trim(at, &pending, below) => {
-                    break
+                    break;
                 }
                 Some(Unit::Pending(pending)) if self.wheel.is_live(at, &pending) => {
                     let mut item = Item::new(at, pending);

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::TopicTable;
 use crate::access::User;
-use crate::broker::attributes::CREATOR;
 use crate::broker::BrokerError;
+use crate::broker::attributes::CREATOR;
 use crate::proto::body::TopicConfig;
 use crate::proto::message::names;
 

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::broker::metadata_sync::{take_over, Table};
 use crate::broker::Effect;
+use crate::broker::metadata_sync::{Table, take_over};
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 
-use super::{warn_of_unserved, TopicTable, TopicView, STORED_NAME_MAX};
+use super::{STORED_NAME_MAX, TopicTable, TopicView, warn_of_unserved};
 
 impl TopicTable {
     /// Whether this is a slave's table.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{warn_of_unserved, TopicTable, STORED_NAME_MAX};
-use crate::broker::table_copy::Delta;
+use super::{STORED_NAME_MAX, TopicTable, warn_of_unserved};
 use crate::broker::Effect;
+use crate::broker::table_copy::Delta;
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 
 impl TopicTable {

@@ -22,12 +22,12 @@ use std::sync::Arc;
 
 use crate::access::User;
 use crate::env::Millis;
-use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerializeWrapper};
+use crate::proto::body::{DataVersion, TopicConfig, TopicConfigSerializeWrapper, permission};
 use crate::proto::message::names;
 use crate::proto::message::system::{self, BootOptions};
-use crate::proto::pages::{json_len, page_of, NumberedPage};
+use crate::proto::pages::{NumberedPage, json_len, page_of};
 
-use super::attributes::{alter, unserved, CREATOR, STORED_TOPIC_ATTRIBUTES};
+use super::attributes::{CREATOR, STORED_TOPIC_ATTRIBUTES, alter, unserved};
 use super::changes::Changes;
 use super::directory::Directory;
 use super::metadata_sync::Table;
@@ -36,7 +36,7 @@ use super::{BrokerError, Effect};
 
 pub(crate) use routed::hide_switched_off;
 pub(crate) use rows::Rows;
-pub use view::{deduplication_ms, TopicView};
+pub use view::{TopicView, deduplication_ms};
 
 /// The most queues of a topic.
 pub const QUEUES_MAX: i32 = 16_384;

@@ -2,10 +2,10 @@
 //! topic unwritable, and reports such changes that were left unfinished.
 
 use super::TopicTable;
-use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::broker::BrokerError;
-use crate::proto::body::permission::is_writable;
+use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::proto::body::TopicConfig;
+use crate::proto::body::permission::is_writable;
 use crate::proto::key_pause::{self, Pause};
 use crate::proto::key_queues;
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::TopicTable;
-use crate::proto::body::{permission, TopicConfig};
+use crate::proto::body::{TopicConfig, permission};
 use crate::proto::message::system::{self, BootOptions};
 
 impl TopicTable {

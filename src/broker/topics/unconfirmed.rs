@@ -2,8 +2,8 @@
 //! so their sends wait until the topic table is saved.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::TopicTable;
 

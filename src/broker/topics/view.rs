@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::broker::attributes::{DEDUPLICATION_WINDOW, RESERVE_TIME};
 use crate::broker::lite::is_lite_parent;
-use crate::proto::body::{permission, TopicConfig};
+use crate::proto::body::{TopicConfig, permission};
 use crate::proto::message::names;
 use crate::proto::message::system::is_system_topic;
 

@@ -62,10 +62,10 @@ impl Ended {
             self.order.retain(|known| *known != id);
         }
         self.order.push_back(id);
-        if self.order.len() > REMEMBERED_MAX {
-            if let Some(oldest) = self.order.pop_front() {
-                self.decisions.remove(&oldest);
-            }
+        if self.order.len() > REMEMBERED_MAX
+            && let Some(oldest) = self.order.pop_front()
+        {
+            self.decisions.remove(&oldest);
         }
     }
 

@@ -167,10 +167,10 @@ impl World {
     /// Reads the new half messages into the ledger.
     fn follow(&mut self) {
         for (position, record) in self.log.iter().enumerate() {
-            if let Record::Half { offset, first, checks, .. } = record {
-                if *offset >= self.ledger.next().0 {
-                    self.ledger.on_half(half(*offset, position, *first, *checks));
-                }
+            if let Record::Half { offset, first, checks, .. } = record
+                && *offset >= self.ledger.next().0
+            {
+                self.ledger.on_half(half(*offset, position, *first, *checks));
             }
         }
         self.ledger.on_read_to(QueueOffset(self.halves().count() as u64));

@@ -31,8 +31,8 @@ mod tests;
 
 pub use ended::Decision;
 pub use ledger::{
-    CheckRules, Due, DueKind, End, Half, HalfLedger, Place, Progress, TransactionId, Verdict, ROLL_DISTANCE,
+    CheckRules, Due, DueKind, End, Half, HalfLedger, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
 };
 pub use records::{
-    half_of, named_by_op, op_body, put_again_edits, transaction_of, HalfError, HalfFacts, OP_PROPERTIES, OP_TAG,
+    HalfError, HalfFacts, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits, transaction_of,
 };

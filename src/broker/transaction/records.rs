@@ -1,9 +1,9 @@
 //! Reads and builds the contents of half messages and op records.
 
 use super::ledger::TransactionId;
-use crate::proto::message::properties::{self, Edit};
-use crate::proto::message::{system, RecordView};
 use crate::proto::QueueOffset;
+use crate::proto::message::properties::{self, Edit};
+use crate::proto::message::{RecordView, system};
 
 /// The properties of an op record.
 pub const OP_PROPERTIES: &str = "WAIT\u{1}true\u{2}TAGS\u{1}d\u{2}";
@@ -90,7 +90,7 @@ pub fn put_again_edits<'e>(checks: &'e str, first: &'e str) -> [Edit<'e>; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{parse, BodyCrc, Parsed};
+    use crate::proto::message::{BodyCrc, Parsed, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::beside::Beside;
 use super::local::{DataFolder, Ground, PrivateBroker};

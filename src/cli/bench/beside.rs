@@ -1,9 +1,9 @@
 //! Compares two set-ups in alternating rounds, so that background load affects both alike.
 
 use anyhow::Result;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use super::measured::{grouped, median, Measured};
+use super::measured::{Measured, grouped, median};
 use crate::cli::support::output::say;
 
 /// The throughput of a set-up (`here`) compared with that of a `reference` in the same rounds.

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::ballast::Ballast;
 use super::consume::AtEnd;
 use super::local::{Ground, PrivateBroker, Probe};
 use super::markdown::TableRow;
-use super::measured::{grouped, median, span, Measured};
+use super::measured::{Measured, grouped, median, span};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::support::output::{say, tell};
@@ -207,10 +207,8 @@ pub fn compare(
     // With one send in flight, few pages are written, so no ballast is needed.
     let writes = matches!(case.work, Work::Sends(sends) if sends.connections * sends.in_flight > 1);
     let turn = |target: &Target| {
-        if writes {
-            if let Some(ballast) = ballast {
-                ballast.fill()?;
-            }
+        if writes && let Some(ballast) = ballast {
+            ballast.fill()?;
         }
         run(bench, case.work, target, extent)
     };

@@ -4,16 +4,16 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 
 use super::frames::Answer;
 use super::target::Target;
 use super::wire::{Channel, Wire};
 use crate::admin::Failure;
+use crate::env::Clock;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
-use crate::env::Clock;
-use crate::proto::remoting::{frame, Serialization};
+use crate::proto::remoting::{Serialization, frame};
 
 /// The size of the read buffer.
 const READ_BYTES: usize = 256 * 1024;
@@ -53,11 +53,7 @@ impl Link {
 
     /// The buffer to append requests to.
     pub fn out(&mut self) -> &mut Vec<u8> {
-        if self.wire.signs() {
-            &mut self.unsigned
-        } else {
-            &mut self.out
-        }
+        if self.wire.signs() { &mut self.unsigned } else { &mut self.out }
     }
 
     /// Signs the buffered requests, and writes as much as the socket accepts.

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 
 use super::client::{Link, Load};
 use super::frames::{Answer, Numbers, Template};
 use super::measured::Measured;
-use crate::proto::message::{record, BodyCrc};
+use crate::proto::message::{BodyCrc, record};
 use crate::proto::remoting::response;
 
 /// The error code recorded for a response that skips offsets. It does not end the run, since a compacted topic has

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 
 use crate::cli::support::output::say;
 use crate::env::real::poll::{Acceptor, Poller, Socket};
-use crate::env::{real, Clock, Disk, File, OpenMode};
+use crate::env::{Clock, Disk, File, OpenMode, real};
 
 /// The size of one read or write, the same as in replication.
 const PIECE: usize = 256 << 10;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::proto::remoting::requests::{PullHeader, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic};
-use crate::proto::remoting::{request, Command, Serialization, Text};
+use crate::proto::remoting::{Command, Serialization, Text, request};
 
 /// Added to a slot's number to make the request's `opaque`, so that it always has ten digits and can be patched in
 /// place.
@@ -309,7 +309,7 @@ fn find_all(text: &[u8], needle: &[u8]) -> Vec<usize> {
 mod tests {
     use super::*;
     use crate::proto::message::batch;
-    use crate::proto::remoting::{frame, Head};
+    use crate::proto::remoting::{Head, frame};
 
     fn written(template: &Template, numbers: Numbers) -> Vec<u8> {
         let mut out = Vec::new();

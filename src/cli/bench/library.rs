@@ -1,16 +1,16 @@
 //! Measures the client library's CPU time per message, against the bench's minimal client.
 
 use std::future::Future;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures::future::{join_all, LocalBoxFuture};
-use serde_json::{json, Value};
+use futures::future::{LocalBoxFuture, join_all};
+use serde_json::{Value, json};
 
 use super::consume::AtEnd;
-use super::measured::{grouped, Measured};
+use super::measured::{Measured, grouped};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
 use crate::admin::messages::send::SentMessage;

@@ -7,9 +7,9 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 
-use super::target::{resolve, Target};
+use super::target::{Target, resolve};
 use super::wire::Wire;
 use crate::env::real::process;
 use crate::env::{Clock, Disk, Env};

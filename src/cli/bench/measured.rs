@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::histogram::Histogram;
 use crate::admin::Failure;
@@ -89,7 +89,9 @@ impl Measured {
         (self.rate() < 0.95 * rate).then(|| {
             let got = grouped(self.rate() as u64);
             let asked = grouped(rate as u64);
-            format!("{got} of {asked} messages per second (--rate): each send waits until the previous message is delivered")
+            format!(
+                "{got} of {asked} messages per second (--rate): each send waits until the previous message is delivered"
+            )
         })
     }
 

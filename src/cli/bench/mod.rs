@@ -39,7 +39,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use self::ballast::Ballast;
 use self::ceiling::{Case, Metric, Row, Work};

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::Args;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::beside::Beside;
 use super::client::{Link, Load};
 use super::frames::{Answer, Numbers, Template};
 use super::local::{DataFolder, Ground, PrivateBroker};
-use super::measured::{grouped, span, Measured};
+use super::measured::{Measured, grouped, span};
 use super::restart::Restart;
 use super::target::Target;
 use super::work::{Bench, Extent, Sends};

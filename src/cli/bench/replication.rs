@@ -4,23 +4,23 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::Args;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::ballast::Ballast;
 use super::ceiling;
 use super::copy::Source;
 use super::local::{Ground, PrivateBroker, PrivateSlave, Sink};
 use super::measured::{median, span};
-use super::target::{call, Target};
+use super::target::{Target, call};
 use super::wire::Wire;
 use super::work::{Bench, Extent, Sends};
 use crate::cli::support::output::{say, tell};
 use crate::env::real::poll::Poller;
 use crate::env::real::{self, process};
-use crate::proto::body::{from_slice, KvTable};
-use crate::proto::remoting::{request, Command};
+use crate::proto::body::{KvTable, from_slice};
+use crate::proto::remoting::{Command, request};
 
 /// How long a slave may take to catch up.
 const LIMIT: Duration = Duration::from_secs(600);

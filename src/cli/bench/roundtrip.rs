@@ -1,9 +1,9 @@
 //! Measures end-to-end latency, from a send to its delivery by a waiting long poll.
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 
 use super::client::{Link, Load};
-use super::frames::{body_of, Answer, Numbers, Template};
+use super::frames::{Answer, Numbers, Template, body_of};
 use super::measured::Measured;
 use crate::proto::remoting::response;
 

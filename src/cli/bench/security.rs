@@ -5,14 +5,14 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::consume::AtEnd;
 use super::local::PrivateBroker;
-use super::measured::{median, Measured};
+use super::measured::{Measured, median};
 use super::wire::Wire;
 use super::work::{Bench, Extent, Pulls, Sends};
-use super::{ceiling, Common};
+use super::{Common, ceiling};
 use crate::admin::record;
 use crate::cli::support::show::{JsonArg, ListArgs};
 use crate::client::{Client, ClientOptions, Credentials, TlsOptions};

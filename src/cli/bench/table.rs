@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::ballast::Ballast;
 use super::ceiling::{self, Case, Row};
 use super::local::{Ground, PrivateBroker};
 use super::markdown::TableRow;
-use super::measured::{grouped, median, span, Measured};
-use super::work::{wait, Bench, Extent, Sends};
+use super::measured::{Measured, grouped, median, span};
+use super::work::{Bench, Extent, Sends, wait};
 use crate::cli::support::output::{say, tell};
 use crate::env::real::process;
 

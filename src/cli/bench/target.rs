@@ -4,17 +4,17 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 
 use super::frames::{Numbers, Template};
 use super::wire::Wire;
+use crate::env::Clock;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
-use crate::env::Clock;
 use crate::proto::body::route::MEMBER_ADDRESSES;
 use crate::proto::body::{self, TopicRouteData};
 use crate::proto::remoting::requests::{GetMaxOffset, GetRouteInfoByTopic, OffsetResponse};
-use crate::proto::remoting::{frame, request, response, Command, Serialization};
+use crate::proto::remoting::{Command, Serialization, frame, request, response};
 
 /// The timeout of one request.
 const LIMIT: Duration = Duration::from_secs(5);

@@ -11,9 +11,9 @@ use futures::future::join_all;
 use serde_json::json;
 
 use super::measured::Measured;
+use crate::admin::Cluster;
 use crate::admin::messages::send::SentMessage;
 use crate::admin::text::seconds_f64;
-use crate::admin::Cluster;
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::{say, tell};
 use crate::client::{LocalTransaction, Message, TransactionProducer};

@@ -6,17 +6,17 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use std::{fmt, io};
 
-use anyhow::{anyhow, ensure, Context as _, Result};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use futures::FutureExt;
 
 use super::target::resolve;
 use crate::client::ClientOptions;
-use crate::env::real::poll::{Poller, Socket};
 use crate::env::Credentials;
-use crate::env::{real, Clock, Stream};
+use crate::env::real::poll::{Poller, Socket};
+use crate::env::{Clock, Stream, real};
 use crate::net::reload::Files;
 use crate::net::tls::Connector;
-use crate::proto::remoting::{frame, signature, Command, Head};
+use crate::proto::remoting::{Command, Head, frame, signature};
 use crate::proto::remoting::{ExtFields, Text};
 
 /// The timeout of the TCP connect, and again of the TLS handshake.

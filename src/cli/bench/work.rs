@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 
 use super::client::{Client, Load};
 use super::consume::{AtEnd, Consume, Mixed};
@@ -12,9 +12,9 @@ use super::measured::Measured;
 use super::produce::Produce;
 use super::roundtrip::Roundtrip;
 use super::target::Target;
+use crate::env::Clock;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
-use crate::env::Clock;
 
 /// The benchmark's consumer group. Its committed offsets are never read.
 pub const GROUP: &str = "metaq_bench_consumer";
@@ -211,11 +211,7 @@ pub(crate) fn wait(time: Duration) -> Result<()> {
 }
 
 pub(crate) fn in_flight(sends: Sends) -> usize {
-    if sends.rate.is_some() {
-        OPEN_LOOP_IN_FLIGHT
-    } else {
-        sends.in_flight
-    }
+    if sends.rate.is_some() { OPEN_LOOP_IN_FLIGHT } else { sends.in_flight }
 }
 
 pub(crate) fn producer(target: &Target, sends: Sends, messages: Option<u64>) -> Produce {

@@ -5,11 +5,11 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
-use crate::admin::rights::check::{check, CheckArgs};
+use crate::admin::rights::check::{CheckArgs, check};
 use crate::admin::rights::{self, DeleteEntries, NewEntries, RevokeArgs};
 use crate::admin::users::ListUsers;
-use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::EXIT_REFUSED;
+use crate::cli::support::command::{Change, Confirm, List};
 
 /// Rights of users: list, grant, revoke, create, delete, check
 ///

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::text::words;
-use crate::admin::{record, Failure};
+use crate::admin::{Failure, record};
 use crate::cli::support::contexts::Contexts;
 use crate::cli::support::login::Login;
 use crate::cli::support::output::tell;

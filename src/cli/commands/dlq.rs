@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
-use crate::admin::dead_letters::discard::{discard, DiscardArgs};
-use crate::admin::dead_letters::redrive::{redrive, RedriveArgs};
+use crate::admin::dead_letters::discard::{DiscardArgs, discard};
+use crate::admin::dead_letters::redrive::{RedriveArgs, redrive};
 use crate::admin::dead_letters::{self, ListDeadLetters, ListedLetters, ShowDeadLetters};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
@@ -14,7 +14,7 @@ use crate::admin::record::Listing;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Partial};
 use crate::cli::support::command::{Change, Confirm, List};
-use crate::cli::support::show::{message_table, print_json, ListArgs};
+use crate::cli::support::show::{ListArgs, message_table, print_json};
 
 #[derive(Debug, Args)]
 pub struct DlqArgs {
@@ -52,10 +52,10 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
     match args.command {
         DlqCommand::List(it) => it.run_with(async |cluster, args, list| {
             let queues = dead_letters::list(cluster.clone(), args).await?;
-            if list.is_table() {
-                if let Some(first) = queues.iter().find(|queue| !queue.denied) {
-                    cluster.closing_hint("see them with", &words!("dlq show {}", first.group));
-                }
+            if list.is_table()
+                && let Some(first) = queues.iter().find(|queue| !queue.denied)
+            {
+                cluster.closing_hint("see them with", &words!("dlq show {}", first.group));
             }
             list.print(queues)
         }),
@@ -67,10 +67,10 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
             let body = args.body;
             let list = &confirm.list;
             let done = confirm.apply(discard(cluster, args).await?, |letters| table(letters, body, list)).await?;
-            if list.json.json {
-                if let Some(done) = done {
-                    list.json.print(done, &[]);
-                }
+            if list.json.json
+                && let Some(done) = done
+            {
+                list.json.print(done, &[]);
             }
             Ok(())
         }),

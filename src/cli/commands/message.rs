@@ -6,10 +6,10 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::messages::bodies::BodyArg;
-use crate::admin::messages::explain::{explain, ExplainMessage};
-use crate::admin::messages::resend::{recall, resend, RecallMessage, Recalled, ResendMessage};
-use crate::admin::messages::search::{search, SearchMessages, SearchPage};
-use crate::admin::messages::trace::{trace, TraceMessage};
+use crate::admin::messages::explain::{ExplainMessage, explain};
+use crate::admin::messages::resend::{RecallMessage, Recalled, ResendMessage, recall, resend};
+use crate::admin::messages::search::{SearchMessages, SearchPage, search};
+use crate::admin::messages::trace::{TraceMessage, trace};
 use crate::admin::messages::waiting::{self, ListWaiting};
 use crate::admin::messages::{self, FindMessages, ShowMessage};
 use crate::admin::record::Listing;
@@ -17,7 +17,7 @@ use crate::admin::text::{count, words};
 use crate::admin::{Cluster, Partial};
 use crate::cli::support::command::{Confirm, List, Show};
 use crate::cli::support::output::say;
-use crate::cli::support::show::{message_table, print_json, JsonArg, ListArgs};
+use crate::cli::support::show::{JsonArg, ListArgs, message_table, print_json};
 
 #[derive(Debug, Args)]
 pub struct MessageArgs {
@@ -108,11 +108,10 @@ async fn find(cluster: Cluster, args: FindMessages, list: ListArgs) -> Result<()
     let topic = args.topic.clone();
     let body = args.body;
     let Partial { data: found, outcome } = messages::find(cluster.clone(), args).await?;
-    if list.is_table() {
-        if let Some(first) = found.first() {
-            cluster
-                .closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
-        }
+    if list.is_table()
+        && let Some(first) = found.first()
+    {
+        cluster.closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
     }
     let has_waiting = found.iter().any(|message| message.state.is_some());
     let table = message_table(found, body, &list);

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use crate::admin::Failure;
 use crate::cli::support::output::say;
 use crate::config::values::reachable_address;
-use crate::env::{real, Env};
+use crate::env::{Env, real};
 use crate::http::DEFAULT_ADDRESS;
 
 const LIMIT: Duration = Duration::from_secs(5);

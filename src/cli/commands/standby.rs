@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
-use crate::admin::brokers::standbys::{self, StandbyName, WaitArgs};
 use crate::admin::NoArgs;
+use crate::admin::brokers::standbys::{self, StandbyName, WaitArgs};
 use crate::cli::support::command::{Confirm, List};
 
 #[derive(Debug, Args)]

@@ -5,9 +5,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use crate::admin::NoArgs;
 use crate::admin::brokers::tier::{self, CheckTier, FlushTier};
 use crate::admin::brokers::tier_orders::{self, ShortenArgs};
-use crate::admin::NoArgs;
 use crate::cli::support::command::{Confirm, List};
 
 #[derive(Debug, Args)]

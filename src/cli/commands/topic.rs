@@ -5,12 +5,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use crate::admin::Cluster;
 use crate::admin::record::Listing;
 use crate::admin::topics::change::{self, CreateTopic, DeleteTopic, UpdateTopic};
 use crate::admin::topics::lite::{self, ShowLite};
 use crate::admin::topics::order::{self, OrderTopic};
 use crate::admin::topics::{self, ListTopics, OneTopic, StatsTopic};
-use crate::admin::Cluster;
 use crate::cli::support::command::{Change, Confirm, List, Show};
 use crate::cli::support::show::ListArgs;
 

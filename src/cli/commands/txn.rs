@@ -5,9 +5,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use crate::admin::Cluster;
 use crate::admin::text::words;
 use crate::admin::transactions::{self, ListTransactions, OneTransaction, State};
-use crate::admin::Cluster;
 use crate::cli::support::command::{Confirm, List, Show};
 use crate::cli::support::show::JsonArg;
 
@@ -33,10 +33,10 @@ pub fn run(args: TxnArgs) -> Result<ExitCode> {
     match args.command {
         TxnCommand::List(it) => it.run_with(async |cluster, args, list| {
             let unresolved = transactions::list(cluster.clone(), args).await?;
-            if list.is_table() {
-                if let Some(first) = unresolved.first() {
-                    cluster.closing_hint("see one with", &words!("txn show {}", first.id));
-                }
+            if list.is_table()
+                && let Some(first) = unresolved.first()
+            {
+                cluster.closing_hint("see one with", &words!("txn show {}", first.id));
             }
             list.print(unresolved)
         }),

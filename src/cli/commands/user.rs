@@ -6,9 +6,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{ArgGroup, Args, Subcommand};
 
+use crate::admin::Failure;
 use crate::admin::usage::{self, TopArgs};
 use crate::admin::users::{self, CreateUser, ListUsers, OneUser, Secret, UpdateUser};
-use crate::admin::Failure;
 use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::login::ask_secret;
 use crate::cli::support::output::say;

@@ -19,9 +19,9 @@ use self::lines::Lines;
 pub use self::missing::why_missing;
 use self::options::*;
 use self::servers::ServerCommand;
-use self::words::{quoted, Words};
-use crate::admin::text::TIME_DIGITS_MIN;
+use self::words::{Words, quoted};
 use crate::admin::Failure;
+use crate::admin::text::TIME_DIGITS_MIN;
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::tell;
 
@@ -126,7 +126,10 @@ pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<Exit
     let words = translate(args)?;
     let Some(lines) = lines else { return run_words(words) };
     if lines.reports_a_change() {
-        run_words(words.clone())?;
+        let code = run_words(words.clone())?;
+        if code != ExitCode::SUCCESS {
+            return Ok(code);
+        }
     }
     lines.print(nameservers, &words)
 }
@@ -137,16 +140,17 @@ pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<Exit
 /// A usage error if the options have no translation.
 fn translate(args: MqadminArgs) -> Result<Vec<String>> {
     let mut environment = "";
-    if let Mqadmin::Access(command) = &args.command {
-        if let Some(secret) = command.secret() {
-            // metaq's commands take no secret as an argument. Setting a variable is safe, since there is no other
-            // thread yet.
-            std::env::set_var("METAQ_NEW_SECRET", secret);
-            environment = "METAQ_NEW_SECRET=… ";
-        }
+    if let Mqadmin::Access(command) = &args.command
+        && let Some(secret) = command.secret()
+    {
+        // metaq's commands take no secret as an argument.
+        // SAFETY: the process has no other thread yet.
+        unsafe { std::env::set_var("METAQ_NEW_SECRET", secret) };
+        environment = "METAQ_NEW_SECRET=… ";
     }
     if args.command.lacks_cluster() {
-        refuse_several_clusters(args.nameservers.clone())?;
+        // Its only failure is an error.
+        let _ = refuse_several_clusters(args.nameservers.clone())?;
     }
     let ignored = args.command.ignored();
     let words = words(args.command)?.flag("--json", args.json).option("-n", args.nameservers).finish();
@@ -367,11 +371,7 @@ fn time(text: String) -> String {
 /// Formats an offset so that metaq does not parse it as a time.
 fn offset(offset: i64) -> String {
     let digits = offset.to_string();
-    if digits.len() < TIME_DIGITS_MIN {
-        digits
-    } else {
-        format!("offset:{digits}")
-    }
+    if digits.len() < TIME_DIGITS_MIN { digits } else { format!("offset:{digits}") }
 }
 
 /// Parses the force option, which defaults to true. As in Java's `parseBoolean`, any value but `true` is false.

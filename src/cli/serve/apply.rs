@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::own_cluster;
 use crate::admin::definition::{self, Definition, Secrets};
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::failure::{self, Kind, story};
 use crate::cli::support::output::tell;
 use crate::env::{Env, Retry};
 use crate::server::BrokerHandle;

@@ -12,7 +12,7 @@ use crate::cli::support::login::{Login, LoginArgs};
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::security::SecurityConfig;
 use crate::env::real;
-use crate::http::{Host, Http, HttpArgs, Protection, DEFAULT_ADDRESS};
+use crate::http::{DEFAULT_ADDRESS, Host, Http, HttpArgs, Protection};
 
 /// Serve the web console and the API for a running cluster, also one of Apache RocketMQ
 ///

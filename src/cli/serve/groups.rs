@@ -7,21 +7,21 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use futures::channel::oneshot;
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 use futures::lock::{Mutex, OwnedMutexGuard};
 
 use super::addresses::with_port;
 use super::failure::BrokerFailure;
 use super::retired::LateNews;
-use super::{own_brokers, STOP_LIMIT};
+use super::{STOP_LIMIT, own_brokers};
 use crate::actors::state::Node;
 use crate::admin::failure::UsageError;
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerSettings;
-use crate::config::group_layout::{folder, name, GROUPS_MAX};
+use crate::config::group_layout::{GROUPS_MAX, folder, name};
 use crate::config::properties;
 use crate::env::{Env, Executor, Retry};
 use crate::server::{BrokerHandle, Watched};

@@ -29,7 +29,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{select, select_all, Either, LocalBoxFuture};
+use futures::future::{Either, LocalBoxFuture, select, select_all};
 
 use self::args::{BrokerArgs, NameserverArgs};
 use self::failure::BrokerFailure;
@@ -41,19 +41,19 @@ use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{own_client_tls, with_tls_file};
+use crate::admin::Cluster;
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::admin::cluster::{Limits, ScopeArgs, Session};
 use crate::admin::failure::UsageError;
 use crate::admin::text::words;
-use crate::admin::Cluster;
 use crate::cli::support::connect::StandardError;
 use crate::cli::support::environment;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::env::{real, spawn, Credentials, Env};
+use crate::env::{Credentials, Env, real, spawn};
 use crate::http::{Host, Http, HttpArgs, Protection};
-use crate::server::{preview_settings, BrokerHandle, OwnHosts};
+use crate::server::{BrokerHandle, OwnHosts, preview_settings};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);

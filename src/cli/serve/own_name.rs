@@ -6,8 +6,8 @@ use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
-use futures::future::{select, Either};
+use anyhow::{Result, bail};
+use futures::future::{Either, select};
 
 use crate::cli::support::output::tell;
 use crate::config::broker::BrokerConfig;

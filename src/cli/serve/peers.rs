@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use clap::Args;
 
 use super::args::UpArgs;
@@ -18,8 +18,7 @@ use crate::config::security::SecurityConfig;
 use crate::config::values;
 use crate::env::Env;
 
-const SHARED_SECRETS: &str =
-    "`metaq secure init --hosts a,b,c DIR` makes the certificates and secrets of all nodes, and \
+const SHARED_SECRETS: &str = "`metaq secure init --hosts a,b,c DIR` makes the certificates and secrets of all nodes, and \
                               prints their start lines; docs/security.md lists the keys for files of your own";
 
 /// The option that makes a NameServer a controller.

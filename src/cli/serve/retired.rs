@@ -8,8 +8,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{LocalBoxFuture, Shared};
 use futures::FutureExt;
+use futures::future::{LocalBoxFuture, Shared};
 
 use super::groups::left_out;
 use super::{own_cluster, store_of};

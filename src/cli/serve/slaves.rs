@@ -26,11 +26,7 @@ const PORTS_BETWEEN: u16 = 10;
 const FIRST_MASTER_AS_SLAVE: u64 = 99;
 
 fn member_data(args: &UpArgs, member: u16) -> PathBuf {
-    if member == 0 {
-        args.data.clone()
-    } else {
-        args.data.join(format!("slave-{member}"))
-    }
+    if member == 0 { args.data.clone() } else { args.data.join(format!("slave-{member}")) }
 }
 
 /// The member that is the master: 0, or the one that was promoted last.

@@ -5,11 +5,11 @@ use std::io;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use futures::future::{select, Either, LocalBoxFuture};
+use futures::future::{Either, LocalBoxFuture, select};
 
 use crate::cli::support::output::tell;
-use crate::cli::support::{signals, EXIT_BUG};
-use crate::env::{real, TaskScope};
+use crate::cli::support::{EXIT_BUG, signals};
+use crate::env::{TaskScope, real};
 
 /// Runs all servers of the process in one task scope. A failed task sets the exit code, whatever the result of the
 /// shutdown.

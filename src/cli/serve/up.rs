@@ -7,9 +7,9 @@ use std::pin::pin;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
-use futures::future::{join, join_all, pending, select, select_all, Either};
-use futures::lock::OwnedMutexGuard;
 use futures::FutureExt;
+use futures::future::{Either, join, join_all, pending, select, select_all};
+use futures::lock::OwnedMutexGuard;
 
 use super::apply::ApplyAtStart;
 use super::args::UpArgs;
@@ -35,10 +35,10 @@ use crate::admin::failure::UsageError;
 use crate::admin::text::words;
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
-use crate::env::{real, Env, Listener};
+use crate::env::{Env, Listener, real};
 use crate::http::{Host, Http, HttpArgs};
 use crate::server::node::start_nameserver;
-use crate::server::{check_history, share_with_nameserver, BrokerHandle};
+use crate::server::{BrokerHandle, check_history, share_with_nameserver};
 
 /// The options of `up` that were added after [`UpArgs`] was released.
 pub struct MoreUpArgs {
@@ -320,11 +320,7 @@ fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
 
 /// The ` -n …` option for a hint; empty if the NameServer is at the default address.
 fn nameserver_flag(nameserver: SocketAddr) -> String {
-    if nameserver == SocketAddr::from(([127, 0, 0, 1], 9876)) {
-        String::new()
-    } else {
-        format!(" -n {nameserver}")
-    }
+    if nameserver == SocketAddr::from(([127, 0, 0, 1], 9876)) { String::new() } else { format!(" -n {nameserver}") }
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use clap::Args;
 use super::login::LoginArgs;
 use super::output::{start_logging, write_talk};
 use super::show::Progress;
-use crate::admin::cluster::{Caller, Limits, ScopeArgs, Session};
 use crate::admin::Cluster;
+use crate::admin::cluster::{Caller, Limits, ScopeArgs, Session};
 use crate::env::Env;
 
 /// The options that select a cluster and connect to it.

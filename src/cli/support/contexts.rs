@@ -8,8 +8,8 @@ use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
 
 use super::login::Login;
-use crate::admin::text::quoted;
 use crate::admin::Failure;
+use crate::admin::text::quoted;
 use crate::env::real;
 use crate::store::private_file;
 

@@ -10,7 +10,7 @@ use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
-use crate::config::security::{SecurityConfig, ALIASES};
+use crate::config::security::{ALIASES, SecurityConfig};
 
 const PREFIX: &str = "METAQ_SET_";
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
@@ -103,7 +103,9 @@ impl Layers {
             let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
             let path = overrides.path().display();
             let keys = keys.join(", ");
-            tell!("warning: {path} overrides the settings file for {keys}; delete a key there to use the settings file's value");
+            tell!(
+                "warning: {path} overrides the settings file for {keys}; delete a key there to use the settings file's value"
+            );
         }
         self.extend(added);
         Ok(())

@@ -8,8 +8,8 @@ use clap::{Args, FromArgMatches};
 use serde::{Deserialize, Serialize};
 
 use super::contexts::Contexts;
-use crate::admin::text::words;
 use crate::admin::Failure;
+use crate::admin::text::words;
 use crate::client::{ClientOptions, Credentials, TlsOptions};
 use crate::env::real;
 
@@ -166,7 +166,7 @@ impl Login {
         match (&self.user, &self.secret_file) {
             (Some(user), _) => options = options.credentials(Credentials::new(user, self.secret(user)?)),
             (None, Some(_)) => {
-                return Err(Failure::usage("a secret file is given, but no user").hint("add `--user NAME`").into())
+                return Err(Failure::usage("a secret file is given, but no user").hint("add `--user NAME`").into());
             }
             (None, None) => {}
         }

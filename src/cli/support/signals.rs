@@ -1,10 +1,10 @@
 //! Catches the signals that stop the process: SIGINT, SIGTERM and SIGHUP.
 
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::io;
 
 use futures::future::select_all;
-use tokio::signal::unix::{signal, SignalKind};
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::env::real::process::{is_ignored, leave_stop_signals_to_command};
 

@@ -7,10 +7,10 @@ use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::TopicRouteData;
-use crate::proto::message::record::{iterate, BodyCrc};
+use crate::proto::message::record::{BodyCrc, iterate};
 use crate::proto::message::system::TOOLS_GROUP;
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The `sysFlag` of a long-polling pull that carries its subscription.
 const WAITS_WITH_SUBSCRIPTION: &str = "6";

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::MutexGuard;
 
-use super::elections::may_have_lost_master;
 use super::Admin;
-use crate::client::error::Error;
+use super::elections::may_have_lost_master;
 use crate::client::error::ANY_BROKER;
+use crate::client::error::Error;
 use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::Command;

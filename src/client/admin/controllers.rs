@@ -11,10 +11,10 @@ use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::timing::within;
 use crate::maps::CollectMap;
-use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::BrokerData;
+use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 use crate::proto::standby::StandbyStatus;
 
 /// How long to wait for the other NameServers once one has responded, for example that it runs no controller.
@@ -96,10 +96,12 @@ impl Admin {
                     // Follow only a leader that a configured NameServer names, so that the number of requests is
                     // bounded.
                     let is_followed = self.nameservers().contains(&answer.asked) && !answer.is_outside;
-                    if let Some(leader) = &answer.overview.leader {
-                        if is_followed && !answer.overview.leads && asked.insert(leader.clone()) {
-                            answers.push(ask(leader.clone()));
-                        }
+                    if let Some(leader) = &answer.overview.leader
+                        && is_followed
+                        && !answer.overview.leads
+                        && asked.insert(leader.clone())
+                    {
+                        answers.push(ask(leader.clone()));
                     }
                     best = best.into_iter().chain([answer]).max_by_key(Controllers::rank);
                 }

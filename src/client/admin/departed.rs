@@ -6,7 +6,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::Admin;
 use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 impl Admin {
     /// Whether a majority of the NameServers confirm that none of `brokers` had the topic. One NameServer is not

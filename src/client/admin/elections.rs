@@ -6,8 +6,8 @@ use std::sync::MutexGuard;
 use std::time::Duration;
 
 use super::Admin;
-use crate::client::error::Error;
 use crate::client::MessageQueue;
+use crate::client::error::Error;
 use crate::env::Retry;
 use crate::proto::remoting::response;
 

@@ -6,22 +6,22 @@ use futures::future::join_all;
 use serde::Deserialize;
 
 use super::Admin;
-use crate::client::error::Error;
 use crate::client::error::ANY_BROKER;
+use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::maps::CollectMap;
 use crate::proto::body::{
-    from_slice, to_vec, BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig,
-    SubscriptionGroupWrapper, TopicList,
+    BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig, SubscriptionGroupWrapper,
+    TopicList, from_slice, to_vec,
 };
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
-use crate::proto::pages::{Pages, ONLY_DECLARED};
+use crate::proto::pages::{ONLY_DECLARED, Pages};
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, GetConsumerConnectionList, GetConsumerRunningInfo, GetProducerConnectionList,
     QueryTopicConsumeByWho, QueryTopicsByConsumer,
 };
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 impl Admin {
     /// All consumer groups that any broker has settings for.

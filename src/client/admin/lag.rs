@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Admin;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::proto::body::{ConsumeStats, OffsetWrapper};
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::GetConsumeStats;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// A consumer group's lag, per queue.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -11,7 +11,7 @@ use crate::client::remote::ANSWER_LIMIT;
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, HaRuntimeInfo};
 use crate::proto::remoting::requests::{PromoteBroker, PromoteBrokerResponse, UnregisterBroker};
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::remoting::{Command, own_request, request, response};
 
 impl Admin {
     /// The replication status of the broker at `address`. A master reports on its slaves, a slave on itself.

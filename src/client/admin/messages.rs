@@ -5,13 +5,13 @@ use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::unpacking::unpack_list;
 use crate::env::Millis;
-use crate::proto::body::{from_slice, ConsumeMessageDirectlyResult};
+use crate::proto::body::{ConsumeMessageDirectlyResult, from_slice};
 use crate::proto::error_texts;
 use crate::proto::message::ids::parse_offset_message_id;
 use crate::proto::message::properties;
 use crate::proto::message::trace::Trace;
 use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, ViewMessageById};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// A query of a broker's message index: by key, or by message id.
 #[derive(Clone, Copy)]

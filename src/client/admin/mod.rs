@@ -41,14 +41,14 @@ use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::{Client, MessageQueue};
 use crate::proto::body::{ClusterInfo, TopicRouteData};
-use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
+use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
 use crate::proto::remoting::Command;
 pub(crate) use controllers::Controllers;
 pub use lag::GroupLag;
 #[cfg(feature = "operations")]
 pub(crate) use messages::Search;
 pub use offsets::ResetTo;
-pub(crate) use reports::{Wanted, IN_FLIGHT};
+pub(crate) use reports::{IN_FLIGHT, Wanted};
 pub(crate) use roster::KnownGroups;
 pub use statistics::TopicTraffic;
 #[cfg(feature = "operations")]

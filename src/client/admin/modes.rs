@@ -6,8 +6,8 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::modes::RequestModes;
-use crate::proto::body::{to_vec, BrokerData, SetMessageRequestModeRequestBody};
-use crate::proto::remoting::{request, Command};
+use crate::proto::body::{BrokerData, SetMessageRequestModeRequestBody, to_vec};
+use crate::proto::remoting::{Command, request};
 
 impl Admin {
     /// Sets a group's mode for a topic on all masters of the topic. It affects only consumers that leave the assignment of

@@ -5,8 +5,8 @@ use futures::future::join_all;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::route::MAY_BE_STALE;
 use crate::proto::body::ClusterInfo;
+use crate::proto::body::route::MAY_BE_STALE;
 use crate::proto::remoting::{Command, Reason};
 
 impl Admin {

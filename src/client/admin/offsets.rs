@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::Admin;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::env::Millis;
-use crate::proto::body::changes::{COMMAND, LINE};
 use crate::proto::body::ResetOffsetBody;
-use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset, SkipMessage, SKIPPED};
-use crate::proto::remoting::{own_request, request, Command};
+use crate::proto::body::changes::{COMMAND, LINE};
+use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset, SKIPPED, SkipMessage};
+use crate::proto::remoting::{Command, own_request, request};
 
 /// The target of an offset reset.
 ///
@@ -163,10 +163,10 @@ impl Admin {
     /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::NoBroker`] if a broker of `topic` has no
     /// master.
     pub async fn clone_offsets(&self, from: &str, to: &str, topic: Option<&str>) -> Result<(), Error> {
-        if let Some(topic) = topic {
-            if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {
-                return Err(error);
-            }
+        if let Some(topic) = topic
+            && let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await
+        {
+            return Err(error);
         }
         for master in &self.masters().await? {
             self.clone_offsets_on(master, from, to, topic).await?;

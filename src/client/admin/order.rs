@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use super::Admin;
 use crate::client::error::Error;
 use crate::maps::CollectMap;
-use crate::proto::key_queues::{parse, print, KeyQueues, ATTRIBUTE};
+use crate::proto::key_queues::{ATTRIBUTE, KeyQueues, parse, print};
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, PutKvConfig};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The namespace of the NameServers' key-value table that holds the key queues of topics.
 const NAMESPACE: &str = "ORDER_TOPIC_CONFIG";

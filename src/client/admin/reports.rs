@@ -15,15 +15,15 @@ use crate::proto::body::reports::{
     TopicReport,
 };
 use crate::proto::body::{
-    from_slice, BrokerData, ConsumeStats, ConsumerConnection, GroupList, MessageModel, QueryConsumeTimeSpanBody,
-    TopicList,
+    BrokerData, ConsumeStats, ConsumerConnection, GroupList, MessageModel, QueryConsumeTimeSpanBody, TopicList,
+    from_slice,
 };
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::{
     GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange,
     QueryConsumeTimeSpan, QueryTopicConsumeByWho, QueryTopicsByConsumer, TablePage,
 };
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::remoting::{Command, own_request, request, response};
 
 /// The most concurrent requests that an admin command sends to one broker.
 pub(crate) const IN_FLIGHT: usize = 16;

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
 
-use super::controllers::{request, OTHERS_LIMIT};
+use super::controllers::{OTHERS_LIMIT, request};
 use super::{Admin, Controllers};
 use crate::client::error::Error;
 use crate::client::timing::within;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::MissedChange;
-use crate::proto::remoting::{own_request, request as code, response, version, Command};
-use crate::proto::roster::{self, Roster, KNOWN_NAMES, RETIRED_NAMES};
+use crate::proto::remoting::{Command, own_request, request as code, response, version};
+use crate::proto::roster::{self, KNOWN_NAMES, RETIRED_NAMES, Roster};
 
 /// The replica groups in the client's scope, as NameServers and controllers know them. Apache's NameServers know only
 /// the registered ones.
@@ -102,7 +102,7 @@ impl Admin {
                 (Some(Ok(report)), _) => reports.push(report),
                 (Some(Err(error)), _) => last_error = Some(error),
                 (None, Some(error)) if reports.is_empty() => {
-                    return Err(Error::NoNameServer { reason: error.to_string() })
+                    return Err(Error::NoNameServer { reason: error.to_string() });
                 }
                 (None, _) => break,
             }

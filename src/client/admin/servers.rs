@@ -8,12 +8,12 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
-use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo, KV_DIGESTS};
+use crate::proto::body::{ConsumeStatsList, KV_DIGESTS, KvTable, ProducerTableInfo};
 use crate::proto::remoting::requests::{
-    AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
-    WipeWritePermOfBroker, MASTER_ONLY,
+    AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, MASTER_ONLY, PutKvConfig,
+    QueryConsumeQueue, WipeWritePermOfBroker,
 };
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// One entry of a consume queue.
 #[derive(Default, Deserialize)]

@@ -8,7 +8,7 @@ use crate::client::nameservers::read_body;
 use crate::proto::body::route::REPLICA_GROUP_ID;
 use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
 use crate::proto::remoting::requests::ViewBrokerStatsData;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// The messages that are sent to a topic and consumed from it, summed over its brokers.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

@@ -6,19 +6,19 @@ use std::time::Duration;
 use serde::Deserialize;
 
 use super::Admin;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::env::{Retry, Threshold};
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::{
-    permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
-    SubscriptionGroupWrapper, TopicConfig, TopicConfigList, TopicList, TopicRouteData,
+    ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper,
+    TopicConfig, TopicConfigList, TopicList, TopicRouteData, permission, to_vec,
 };
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{GetRouteInfoByTopic, QueryConsumeQueue, UpdateAndGetGroupForbidden};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The most topics or groups in one request.
 const ENTRIES_AT_ONCE: usize = 1000;

@@ -3,12 +3,12 @@
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::proto::body::BrokerData;
 use crate::proto::body::changes::{ChangeList, ChangeQuery};
-use crate::proto::body::peers::{PeerReport, OF_ALL, REPORT};
+use crate::proto::body::peers::{OF_ALL, PeerReport, REPORT};
 use crate::proto::body::reports::Rows;
 use crate::proto::body::usage::UserUsage;
-use crate::proto::body::BrokerData;
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 impl Admin {
     pub(crate) async fn usage(&self, broker: &BrokerData) -> Result<Rows<UserUsage>, Error> {

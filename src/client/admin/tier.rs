@@ -4,7 +4,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::to_vec;
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 use crate::proto::tier::{TierOrder, TierStatus};
 
 impl Admin {

@@ -10,13 +10,13 @@ use crate::client::nameservers::read_body;
 use crate::maps::CollectMap;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
-    permission, BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicStatsTable,
+    BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicStatsTable, permission,
 };
 use crate::proto::pages::Pages;
 use crate::proto::remoting::requests::{
     DeleteTopicInBroker, DeleteTopicInNamesrv, GetTopicStatsInfo, UpdateAndCreateTopic,
 };
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 impl Admin {
     /// The names of all topics, RocketMQ's own among them, sorted.

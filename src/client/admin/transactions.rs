@@ -9,7 +9,7 @@ use crate::client::producer::HalfMessageId;
 use crate::client::{LocalTransaction, MessageQueue, Received};
 use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::ResumeCheckHalfMessage;
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::remoting::{Command, own_request, request, response};
 
 impl Admin {
     /// Commits or rolls back a transaction on behalf of its producer. `half` is its message, read from the half topic.

@@ -10,7 +10,7 @@ use crate::client::nameservers::read_body;
 use crate::maps::CollectMap;
 use crate::proto::body::KvTable;
 use crate::proto::remoting::requests::{DeleteKvConfig, GetKvListByNamespace, PutKvConfig};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The KV namespace of unfinished broker replacements. It maps the old broker's name to the command line that finishes
 /// the replacement.

@@ -6,9 +6,9 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::access::{AclInfo, UserInfo};
-use crate::proto::body::{to_vec, BrokerData};
+use crate::proto::body::{BrokerData, to_vec};
 use crate::proto::remoting::requests::{AclRequest, UserRequest};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 impl Admin {
     /// The users of one broker.

@@ -6,9 +6,9 @@ use crate::client::nameservers::read_body;
 use crate::proto::body::lite::LiteReport;
 use crate::proto::body::misses::EndMisses;
 use crate::proto::body::whereabouts::{MessageStates, WaitingMessages};
-use crate::proto::body::{to_vec, BrokerData};
+use crate::proto::body::{BrokerData, to_vec};
 use crate::proto::remoting::requests::{ForgetOffsets, GetLiteTopics, GetMessageStates, GetWaitingMessages};
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 impl Admin {
     pub(crate) async fn message_states(

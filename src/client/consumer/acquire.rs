@@ -10,11 +10,11 @@ use super::core::{Core, Handler};
 use super::owned::OwnedQueue;
 use super::rebalance::State;
 use super::{orderly, pull, scheduled};
-use crate::client::error::Error;
-use crate::client::rules::start::{start, Start};
-use crate::client::timing::within;
 use crate::client::MessageQueue;
-use crate::env::{spawn, Canary};
+use crate::client::error::Error;
+use crate::client::rules::start::{Start, start};
+use crate::client::timing::within;
+use crate::env::{Canary, spawn};
 use crate::proto::message::names::is_retry_topic;
 
 /// How long a release waits for a running listener call. After that, a later rebalance completes the release.

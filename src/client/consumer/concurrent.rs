@@ -20,7 +20,7 @@ use super::owned::OwnedQueue;
 use crate::client::message::Received;
 use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
-use crate::env::{spawn, Canary};
+use crate::env::{Canary, spawn};
 
 /// The pause before a local retry of a message whose listener call and send-back both failed.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);

@@ -19,6 +19,7 @@ use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
 use super::scheduled::Task;
 use crate::audit;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::recorder::Recorder;
@@ -27,8 +28,7 @@ use crate::client::rules::memberships::Membership;
 use crate::client::rules::process_queue::Limits;
 use crate::client::rules::ranges::in_range;
 use crate::client::rules::start::ConsumeFrom;
-use crate::client::MessageQueue;
-use crate::env::{debug_invariant, spawn, Canary, Millis};
+use crate::env::{Canary, Millis, debug_invariant, spawn};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 
@@ -183,11 +183,7 @@ impl Core {
     /// The recorder for `metaq audit`, if the client has one and the brokers keep this consumer's offsets. A
     /// broadcasting or groupless consumer is not recorded, because its messages say nothing about a group's progress.
     pub fn recorder(&self) -> Option<&Recorder> {
-        if matches!(self.offsets, Offsets::Brokers) {
-            self.client.recorder.get()
-        } else {
-            None
-        }
+        if matches!(self.offsets, Offsets::Brokers) { self.client.recorder.get() } else { None }
     }
 
     /// Records the consumer's configuration for the audit. `moved` means that a seek or a reset has changed its

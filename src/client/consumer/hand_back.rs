@@ -2,7 +2,7 @@
 //! queue.
 
 use super::core::Core;
-use crate::client::compression::{pack, CompressionType};
+use crate::client::compression::{CompressionType, pack};
 use crate::client::error::Error;
 use crate::client::instance::refusal;
 use crate::client::message::Received;
@@ -11,7 +11,7 @@ use crate::client::rules::route::TEMPLATE_TOPIC;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::sys_flag;
 use crate::proto::remoting::requests::{ConsumerSendMsgBack, SendHeader, SendNames};
-use crate::proto::remoting::{request, response, Command, Text};
+use crate::proto::remoting::{Command, Text, request, response};
 
 /// The delay level that sends a message straight to the dead-letter queue.
 pub(super) const TO_DEAD_LETTERS: i32 = -1;

@@ -10,13 +10,13 @@ use serde::Serialize;
 use super::core::{Core, Handler};
 use super::listener::Verdict;
 use super::rebalance::RebalanceMessage;
+use crate::client::MessageQueue;
 use crate::client::members::GroupMember;
 use crate::client::message::Received;
-use crate::client::MessageQueue;
 use crate::env::BoxFuture;
 use crate::maps::CollectMap;
 use crate::proto::body::client::ConsumeResult;
-use crate::proto::body::{to_vec, ConsumeMessageDirectlyResult, ConsumeType, ConsumerData, MessageModel};
+use crate::proto::body::{ConsumeMessageDirectlyResult, ConsumeType, ConsumerData, MessageModel, to_vec};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::remoting::version;
 

@@ -5,8 +5,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{CatchUnwind, OptionFuture};
 use futures::FutureExt;
+use futures::future::{CatchUnwind, OptionFuture};
 
 use crate::client::message::Received;
 use crate::client::trace::ConsumeCode;

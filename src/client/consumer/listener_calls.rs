@@ -1,6 +1,6 @@
 //! Tracks a consumer's running listener calls, so that a shutdown can wait for them or cancel them.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Poll;

@@ -9,12 +9,12 @@ use futures::future::join_all;
 use super::core::Core;
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::env::Clock;
-use crate::proto::body::{to_vec, LockBatchRequestBody, LockBatchResponseBody};
-use crate::proto::remoting::{request, Command};
+use crate::proto::body::{LockBatchRequestBody, LockBatchResponseBody, to_vec};
+use crate::proto::remoting::{Command, request};
 
 /// How long a granted lock is relied on; the broker keeps it twice as long.
 const LEASE: Duration = Duration::from_secs(30);

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Mutex;
 
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::rules::start::ConsumeFrom;
-use crate::client::MessageQueue;
 use crate::env::Env;
 use crate::proto::body::config_files::from_file;
-use crate::proto::body::{to_vec_pretty, ResetOffsetBody};
+use crate::proto::body::{ResetOffsetBody, to_vec_pretty};
 use crate::store::config_file::{ConfigFile, Loaded};
 
 /// The longest offsets file that is read.

@@ -5,7 +5,7 @@
 //! outlives this lease is cancelled at its next await and its result is ignored, because another member may own the
 //! queue by then.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use super::core::{Core, Handler};
-use super::hand_back::{send_to_retry, IN_FLIGHT};
+use super::hand_back::{IN_FLIGHT, send_to_retry};
 use super::listener::Verdict;
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;

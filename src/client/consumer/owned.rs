@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use tokio::sync::{Notify, SemaphorePermit};
 
+use crate::client::MessageQueue;
 use crate::client::message::Received;
 use crate::client::rules::process_queue::ProcessQueue;
 use crate::client::unpacking::UnpackBudget;
-use crate::client::MessageQueue;
 
 /// A queue that is assigned to this consumer, with the messages that were pulled from it.
 pub(super) struct OwnedQueue {

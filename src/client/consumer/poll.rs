@@ -5,21 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use futures::stream::{unfold, Stream};
-use tokio::sync::{oneshot, Notify};
+use futures::stream::{Stream, unfold};
+use tokio::sync::{Notify, oneshot};
 
+use super::ConsumeFrom;
 use super::core::Handler;
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
 use super::setup::Setup;
 use super::stop::StopOnDrop;
-use super::ConsumeFrom;
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;
 use crate::client::rules::ranges::in_range;
-use crate::client::timing::{within, Deadline};
+use crate::client::timing::{Deadline, within};
 use crate::client::unpacking::unpack_batch;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;

@@ -1,25 +1,25 @@
 //! The pull loop of one queue: one long poll at a time, for as long as the queue is owned.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use futures::pin_mut;
 
 use super::concurrent;
 use super::core::{Core, Handler};
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
-use crate::client::instance::{refusal, Shared};
+use crate::client::instance::{Shared, refusal};
 use crate::client::message::Received;
 use crate::client::timing::within;
-use crate::client::MessageQueue;
 use crate::env::spawn;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::{PullHeader, PullResponse};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// Added to the long-polling time for a pull's timeout: Apache's broker may respond a few seconds late.
 const HOLD_SLACK: Duration = Duration::from_secs(15);

@@ -2,16 +2,16 @@
 
 use std::future::Future;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::ConsumeFrom;
 use super::core::Handler;
-use super::listener::{of_batches, of_messages, Action, OrderlyAction};
+use super::listener::{Action, OrderlyAction, of_batches, of_messages};
 use super::seek::Position;
 use super::setup::Setup;
 use super::stop::StopOnDrop;
-use super::ConsumeFrom;
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;

@@ -8,8 +8,8 @@
 //! changes, and one second after an incomplete rebalance.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -19,16 +19,16 @@ use tracing::Instrument;
 use super::core::Core;
 use super::owned::OwnedQueue;
 use super::seek::SeekTarget;
-use crate::client::error::Error;
+use crate::client::MessageQueue;
 use crate::client::error::ANY_BROKER;
+use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
-use crate::client::MessageQueue;
 use crate::env::spawn;
-use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::TopicRouteData;
+use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::remoting::requests::GetConsumerListByGroup;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// The interval of the periodic rebalance.
 const PERIOD: Duration = Duration::from_secs(20);

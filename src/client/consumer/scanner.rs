@@ -5,14 +5,14 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::pull::{read_answer, Pulled, HAS_SUBSCRIPTION};
-use super::setup::{Setup, NO_GROUP};
+use super::pull::{HAS_SUBSCRIPTION, Pulled, read_answer};
+use super::setup::{NO_GROUP, Setup};
 use crate::client::instance::Shared;
 use crate::client::{Client, Error, MessageQueue, Received};
 use crate::env::Retry;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::PullHeader;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// How long a failing pull is retried. It is long enough to outlast an election.
 const RETRY_LIMIT: Duration = Duration::from_secs(30);

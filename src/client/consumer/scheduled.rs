@@ -8,14 +8,14 @@ use super::core::{Core, Handler};
 use super::listener::guarded;
 use super::owned::OwnedQueue;
 use super::poll::PullConsumerBuilder;
-use super::pull::{after_error, pull, revoked, Pulled};
+use super::pull::{Pulled, after_error, pull, revoked};
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
 use super::stop::StopOnDrop;
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::timing::within;
-use crate::client::MessageQueue;
 use crate::env::BoxFuture;
 
 /// The pause before messages are redelivered after the callback panicked.
@@ -184,11 +184,11 @@ async fn call_task(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let next = core.listener_calls.unless_ended(task(owned.queue.clone(), messages.clone())).await?;
     match next {
         NextPull::After(pause) => {
-            if let Some(recorder) = core.recorder() {
-                if !messages.is_empty() {
-                    // Record the messages before their offsets can be committed.
-                    recorder.consumed(&core.group, &messages);
-                }
+            if let Some(recorder) = core.recorder()
+                && !messages.is_empty()
+            {
+                // Record the messages before their offsets can be committed.
+                recorder.consumed(&core.group, &messages);
             }
             owned.taken_done();
             Some(pause)

@@ -9,8 +9,8 @@ use tokio::sync::oneshot;
 
 use super::core::Core;
 use super::rebalance::{RebalanceMessage, State};
-use crate::client::error::Error;
 use crate::client::MessageQueue;
+use crate::client::error::Error;
 use crate::env::Millis;
 
 /// A position to seek to in a queue.
@@ -65,11 +65,7 @@ impl Core {
         let (done, result) = oneshot::channel();
         self.tell(RebalanceMessage::Seek { queue: queue.clone(), offset, done });
         let is_owned = result.await.map_err(|_| Error::Closed)?;
-        if is_owned {
-            Ok(())
-        } else {
-            Err(not_assigned(queue))
-        }
+        if is_owned { Ok(()) } else { Err(not_assigned(queue)) }
     }
 
     /// Whether this consumer owns the queue, or is still releasing it.

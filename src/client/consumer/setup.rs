@@ -20,10 +20,10 @@ use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::{Client, MessageQueue};
 use crate::env::spawn;
-use crate::proto::body::{to_vec, CheckClientRequestBody};
+use crate::proto::body::{CheckClientRequestBody, to_vec};
 use crate::proto::filter::{ExpressionType, SubscriptionData};
-use crate::proto::message::names::{retry_topic, validate_group, validate_topic, NameFault};
-use crate::proto::remoting::{request, Command};
+use crate::proto::message::names::{NameFault, retry_topic, validate_group, validate_topic};
+use crate::proto::remoting::{Command, request};
 
 /// The group name in the pulls of readers that have no group.
 pub(super) const NO_GROUP: &str = crate::proto::message::system::TOOLS_GROUP;
@@ -176,10 +176,8 @@ impl Core {
             // A missing route is no error: each rebalance asks for it again.
             let _ = self.client.fresh_route(topic).await;
         }
-        if member {
-            if let Some(denial) = self.client.heartbeat_all().await {
-                return Err(denial);
-            }
+        if member && let Some(denial) = self.client.heartbeat_all().await {
+            return Err(denial);
         }
         let (done, taken) = oneshot::channel();
         self.tell(RebalanceMessage::Assign { done });

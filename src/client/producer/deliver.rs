@@ -9,18 +9,18 @@ use tokio::sync::SemaphorePermit;
 use super::packet::Packet;
 use super::result::{Attempt, Durability, SendError, Sent};
 use super::{Choices, Inner, Target};
+use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::instance::refusal;
 use crate::client::rules::choice::RoundRobin;
-use crate::client::rules::retry::{certainly_not_stored, Attempts, Failure};
+use crate::client::rules::retry::{Attempts, Failure, certainly_not_stored};
 use crate::client::rules::route::{Route, TEMPLATE_TOPIC};
-use crate::client::timing::{within, Deadline};
-use crate::client::MessageQueue;
+use crate::client::timing::{Deadline, within};
 use crate::env::{Canary, Retry};
 use crate::net::Request;
 use crate::proto::message::RecallHandle;
 use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse};
-use crate::proto::remoting::{request, response, Command, Text};
+use crate::proto::remoting::{Command, Text, request, response};
 
 /// The region in traces if the broker's response names none.
 const DEFAULT_REGION: &str = "DefaultRegion";
@@ -154,10 +154,10 @@ impl Inner {
         failed: Option<&str>,
         now: Duration,
     ) -> Option<&'q MessageQueue> {
-        if let Target::Queue(queue) = target {
-            if !self.client.env.canary(Canary::OrderedSendsSpread) {
-                return Some(queue);
-            }
+        if let Target::Queue(queue) = target
+            && !self.client.env.canary(Canary::OrderedSendsSpread)
+        {
+            return Some(queue);
         }
         let mut choices = self.choices();
         let Choices { latency, round_robins } = &mut *choices;

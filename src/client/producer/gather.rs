@@ -6,9 +6,9 @@ use tokio::sync::oneshot;
 
 use super::result::{SendError, Sent};
 use super::{Inner, Producer, Target};
+use crate::client::Message;
 use crate::client::error::Error;
 use crate::client::rules::accumulator::Accumulator;
-use crate::client::Message;
 use crate::env::spawn;
 use crate::proto::message::{batch::ITEM_OVERHEAD, properties};
 

@@ -21,7 +21,7 @@ use self::packet::Packet;
 use super::error::Error;
 use super::instance::Shared;
 use super::recorder::Sending;
-use super::rules::choice::{by_key, RoundRobin};
+use super::rules::choice::{RoundRobin, by_key};
 use super::rules::latency::LatencyTable;
 use super::rules::memberships::Membership;
 use super::timing::Deadline;

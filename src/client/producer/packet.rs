@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 
-use super::options::Settings;
 use super::Message;
+use super::options::Settings;
 use crate::client::compression::pack;
 use crate::client::error::Error;
 use crate::client::instance::Shared;
@@ -22,7 +22,7 @@ pub(super) struct Packet {
     pub flag: i32,
     pub born_at: Millis,
     /// The id (`UNIQ_KEY`) of each message in the packet.
-    pub ids: SmallVec<[String; 1]>,
+    pub ids: SmallVec<String, 1>,
     pub is_batch: bool,
     /// Whether this is the reply of a request-reply call, which the broker pushes to the requesting client.
     pub is_reply: bool,
@@ -49,7 +49,17 @@ impl Packet {
             message.properties.get(properties::MESSAGE_TYPE).is_some_and(|kind| kind == super::request::REPLY);
         let Message { topic, flag, .. } = message;
         let body = Arc::new(body);
-        Packet { topic, body, properties, sys_flag, flag, born_at, ids: smallvec![id], is_batch: false, is_reply }
+        Packet {
+            topic,
+            body,
+            properties,
+            sys_flag,
+            flag,
+            born_at,
+            ids: SmallVec::from([id]),
+            is_batch: false,
+            is_reply,
+        }
     }
 
     pub fn of_batch(messages: &[Message], client: &Shared, settings: &Settings) -> Result<Packet, Error> {

@@ -11,7 +11,7 @@ use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::message::Received;
 use crate::client::requests::Waiting;
-use crate::client::timing::{within, Deadline};
+use crate::client::timing::{Deadline, within};
 use crate::proto::message::properties;
 
 /// The value of the message type property that marks a reply.

@@ -9,10 +9,10 @@ use super::{Durability, Inner, Producer, ProducerBuilder, SendError, Sent, Targe
 use crate::client::error::Error;
 use crate::client::members::Checker;
 use crate::client::{Message, Received};
-use crate::env::{spawn, BoxFuture};
+use crate::env::{BoxFuture, spawn};
 use crate::proto::message::{ids, properties, sys_flag};
 use crate::proto::remoting::requests::EndTransaction;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// The timeout of an END_TRANSACTION request.
 const END_LIMIT: Duration = Duration::from_secs(3);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::proto::allocation::{numbered, readable_queues};
-use crate::proto::body::{permission, BrokerData, MessageQueue, TopicRouteData};
+use crate::proto::body::{BrokerData, MessageQueue, TopicRouteData, permission};
 
 /// The broker id of a master.
 pub const MASTER_ID: i64 = 0;

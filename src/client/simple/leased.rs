@@ -18,7 +18,7 @@ use crate::proto::body::to_vec;
 use crate::proto::message::properties::POP_CHECK_POINT;
 use crate::proto::message::receipt::{Origin, Receipt};
 use crate::proto::remoting::requests::{AckMessage, ChangeInvisibleTimeResponse, PopResponse};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// A batch ack is a bitmap of offsets from a start offset. A message this far from the start is acknowledged alone.
 const SPAN_MAX: u64 = 4_096;

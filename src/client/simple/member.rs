@@ -10,7 +10,7 @@ use crate::client::members::GroupMember;
 use crate::client::{MessageQueue, Received};
 use crate::env::BoxFuture;
 use crate::proto::body::client::ConsumeResult;
-use crate::proto::body::{to_vec, ConsumeMessageDirectlyResult, ConsumeType, ConsumerData};
+use crate::proto::body::{ConsumeMessageDirectlyResult, ConsumeType, ConsumerData, to_vec};
 use crate::proto::remoting::version;
 
 pub(super) struct Member(pub Weak<Core>);

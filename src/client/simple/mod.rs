@@ -18,12 +18,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 
 pub use builder::SimpleConsumerBuilder;
 pub use leased::Leased;
 
-use self::builder::{Settings, INVISIBLE_MAX};
+use self::builder::{INVISIBLE_MAX, Settings};
 use self::sources::Sources;
 use super::error::Error;
 use super::instance::Shared;

@@ -7,16 +7,16 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::sync::oneshot;
 
-use super::sources::{Source, LOOKUP_INTERVAL};
+use super::sources::{LOOKUP_INTERVAL, Source};
 use super::{Core, Leased, STORE_LIMIT};
 use crate::client::consumer::matches_tags;
 use crate::client::instance::refusal;
-use crate::client::timing::{within, Deadline};
+use crate::client::timing::{Deadline, within};
 use crate::client::{ConsumeFrom, Error};
 use crate::env::spawn;
 use crate::proto::body::permission;
 use crate::proto::remoting::requests::{PopMessage, PopQueue};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// The longest long-polling timeout of a request.
 const HOLD: Duration = Duration::from_secs(15);

@@ -1,7 +1,7 @@
 //! Applies changes to a broker's settings from a file, the command line or a request.
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::apache::Server;
@@ -70,7 +70,9 @@ pub enum UpdateError {
     #[error(transparent)]
     Value(#[from] SetError),
     /// The change of a path or file size would keep the existing store from opening.
-    #[error("the store's paths and file sizes cannot be changed by request: the broker would not find its files after a restart")]
+    #[error(
+        "the store's paths and file sizes cannot be changed by request: the broker would not find its files after a restart"
+    )]
     Store,
     /// `brokerRole` and `brokerId` would contradict each other.
     #[error("{0}")]
@@ -265,8 +267,7 @@ mod tests {
     #[test]
     fn reads_a_broker_conf() {
         let mut config = BrokerConfig::default();
-        let text =
-            "brokerClusterName = C\nbrokerName=broker-a\nbrokerId=0\nbrokerIP1=10.0.0.1\nflushDiskType=ASYNC_FLUSH\n\
+        let text = "brokerClusterName = C\nbrokerName=broker-a\nbrokerId=0\nbrokerIP1=10.0.0.1\nflushDiskType=ASYNC_FLUSH\n\
                     brokerRole=ASYNC_MASTER\nlistenPort=10921\nsendMessageThreadPoolNums=64\nbrokername=x\nqqqq=1\n";
         let warnings = config.apply(text).unwrap();
         assert_eq!(config.broker_ip1, "10.0.0.1");

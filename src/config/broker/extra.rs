@@ -331,11 +331,7 @@ impl BrokerSettings {
     /// [`BrokerConfig::check_role`], skipped with failover, where the controllers assign roles and ids. A slave then
     /// needs a `brokerId` only if its store shows that it has not joined automatic failover yet.
     pub(crate) fn check_role(&self) -> Result<(), String> {
-        if self.extra.enable_failover {
-            Ok(())
-        } else {
-            self.config.check_role()
-        }
+        if self.extra.enable_failover { Ok(()) } else { self.config.check_role() }
     }
 
     /// Whether the store chooses its segment size, because `mappedFileSizeCommitLog` is not set.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::controller::contacts::{CONTACTS_MAX, EPOCHS_TEXT_MAX, EXPECTED_MAX, TEXT_MAX};
-use crate::proto::controller::{Recovery, FORMER_GROUPS_MAX};
+use crate::proto::controller::{FORMER_GROUPS_MAX, Recovery};
 
 #[test]
 fn each_field_of_a_heartbeat_is_taken_up_to_its_limit() {

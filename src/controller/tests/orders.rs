@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::proto::controller::{MasterRequest, Wish};
-use crate::proto::marks::{Row, Served, SHARED_PENDING_CHANGES_MAX};
+use crate::proto::marks::{Row, SHARED_PENDING_CHANGES_MAX, Served};
 
 impl Bench {
     fn request(&self, id: u64, epoch: i32, wish: Wish) -> Result<Option<Change>, Refusal> {

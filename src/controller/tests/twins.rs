@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::*;
 use crate::controller::contacts::Contacts;
-use crate::controller::twins::{Rival, Twins, HELD_BACK_MS, SHOWN_MS};
+use crate::controller::twins::{HELD_BACK_MS, Rival, SHOWN_MS, Twins};
 
 fn machine(number: u8) -> Option<IpAddr> {
     Some(IpAddr::from([192, 0, 2, number]))

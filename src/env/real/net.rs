@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{lookup_host, TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
 
 use crate::env::{BoxFuture, Executor, Listener, Net, Stream};
 
@@ -49,11 +49,7 @@ impl Net for TcpNet {
         // SAFETY: the kernel writes at most the length given into the buffer we own.
         let failed = unsafe { libc::gethostname(name.as_mut_ptr().cast(), name.len() - 1) } != 0;
         let end = name.iter().position(|byte| *byte == 0).unwrap_or(0);
-        if failed {
-            String::new()
-        } else {
-            String::from_utf8_lossy(&name[..end]).into_owned()
-        }
+        if failed { String::new() } else { String::from_utf8_lossy(&name[..end]).into_owned() }
     }
 
     fn cores(&self) -> usize {

@@ -251,10 +251,12 @@ pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() 
 /// Does `work` every `period` on a thread of its own, for as long as this process lives.
 #[cfg(feature = "tokio")]
 pub(crate) fn every(period: Duration, mut work: impl FnMut() + Send + 'static) {
-    std::thread::spawn(move || loop {
-        let start = Instant::now();
-        work();
-        std::thread::sleep(period.saturating_sub(start.elapsed()));
+    std::thread::spawn(move || {
+        loop {
+            let start = Instant::now();
+            work();
+            std::thread::sleep(period.saturating_sub(start.elapsed()));
+        }
     });
 }
 

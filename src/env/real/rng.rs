@@ -2,17 +2,17 @@
 
 use std::sync::Mutex;
 
-use rand::rngs::{SmallRng, StdRng};
-use rand::{RngCore, SeedableRng};
+use rand::rngs::{SmallRng, SysRng};
+use rand::{Rng as _, TryRng};
 
 use crate::env::Rng;
 
-/// The fast generator is for queue choice, message ids and jitter. Each secret gets a new seed from the system.
+/// The fast generator is for queue choice, message ids and jitter. Secrets come from the system.
 pub(super) struct SystemRng(Mutex<SmallRng>);
 
 impl Default for SystemRng {
     fn default() -> Self {
-        SystemRng(Mutex::new(SmallRng::from_os_rng()))
+        SystemRng(Mutex::new(rand::make_rng()))
     }
 }
 
@@ -22,6 +22,6 @@ impl Rng for SystemRng {
     }
 
     fn fill_secret(&self, bytes: &mut [u8]) {
-        StdRng::from_os_rng().fill_bytes(bytes);
+        SysRng.try_fill_bytes(bytes).expect("the operating system gives random bytes");
     }
 }

@@ -6,7 +6,7 @@ use std::pin::pin;
 
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
 
-use super::{catch_panic, TaskScope};
+use super::{TaskScope, catch_panic};
 
 /// Why an actor did not start, in its own words. ractor would call every error a panic.
 #[derive(Debug, thiserror::Error)]

@@ -9,14 +9,14 @@ mod panic;
 mod tests;
 
 use std::cell::RefCell;
-use std::future::{poll_fn, Future};
-use std::pin::{pin, Pin};
+use std::future::{Future, poll_fn};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
-pub(crate) use self::actor::{spawn_actor, StartError};
+pub(crate) use self::actor::{StartError, spawn_actor};
 pub(crate) use self::panic::{catch_panic, isolate_connection};
 use super::{BoxFuture, Clock, Published};
 

@@ -1,9 +1,9 @@
 //! Catches the panic of a future. By then, Rust's panic hook has written its file and line to standard error.
 
 use std::any::Any;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
 use std::task::Poll;
 

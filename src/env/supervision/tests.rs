@@ -1,10 +1,10 @@
-use std::future::{pending, ready, Future};
+use std::future::{Future, pending, ready};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
-use super::{spawn_actor, TaskScope};
-use crate::env::{offload, real, spawn, BoxFuture, Clock, Millis};
+use super::{TaskScope, spawn_actor};
+use crate::env::{BoxFuture, Clock, Millis, offload, real, spawn};
 
 async fn bug() {
     panic!("a bug");

@@ -6,22 +6,22 @@ use std::collections::BTreeMap;
 use futures::future::join_all;
 
 use super::calls::Call;
-use super::links::{unreadable, Forwarder, WRITE_LIMIT_MS};
+use super::links::{Forwarder, WRITE_LIMIT_MS, unreadable};
 use super::places::{self, Master, Place};
 use super::status::{invisible_ms, stale_handle};
 use crate::access::{Actions, Need};
-use crate::broker::pop::{Validity, HELD_AFTER_LOSS_MS};
-use crate::ops::pop::{self, handle_of, Hiding};
+use crate::broker::pop::{HELD_AFTER_LOSS_MS, Validity};
+use crate::ops::pop::{self, Hiding, handle_of};
 use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::{
-    code, inbound, AckMessageRequest, AckMessageResponse, AckMessageResultEntry, ChangeInvisibleDurationRequest,
-    ChangeInvisibleDurationResponse, ForwardToDeadLetterQueueRequest, Resource, Status, StatusResponse,
+    AckMessageRequest, AckMessageResponse, AckMessageResultEntry, ChangeInvisibleDurationRequest,
+    ChangeInvisibleDurationResponse, ForwardToDeadLetterQueueRequest, Resource, Status, StatusResponse, code, inbound,
 };
 use crate::proto::message::receipt::Receipt;
 use crate::proto::remoting::requests::{
     AckMessage, ChangeInvisibleTimeResponse, ConsumerSendMsgBack, DEAD_LETTER, LITE_TOPIC, STALE_HANDLE, SUSPEND,
 };
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// Maximum number of entries in one AckMessage.
 const ACKS_MAX: usize = 1024;

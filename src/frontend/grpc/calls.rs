@@ -3,28 +3,28 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{select, BoxFuture, Either};
 use futures::FutureExt;
-use h2::server::SendResponse;
+use futures::future::{BoxFuture, Either, select};
 use h2::RecvStream;
+use h2::server::SendResponse;
 
 use super::client::{Client, Visit};
 use super::connection::Connection;
-use super::exchange::{discard, Reader, Responder, Unread};
+use super::exchange::{Reader, Responder, Unread, discard};
 use super::links::Forwarder;
 use super::{acks, lite, members, receive, routes, send, telemetry, transactions};
-use crate::access::{shown, Caller, Denied, Meter, Need, SMALL_BODY_BYTES};
-use crate::actors::state::{lock, Node};
+use crate::access::{Caller, Denied, Meter, Need, SMALL_BODY_BYTES, shown};
+use crate::actors::state::{Node, lock};
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::flow::Permit;
 use crate::env::Millis;
-use crate::frontend::metrics::Stopwatch;
 use crate::frontend::Backend;
+use crate::frontend::metrics::Stopwatch;
 use crate::ops::access::Ticket;
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::frame::{self, FrameError};

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{join5, select};
-use tokio::sync::{mpsc, Notify};
+use tokio::sync::{Notify, mpsc};
 
 use super::avoided::Avoided;
 use super::connection::{Connection, REQUEST_BYTES_MAX};
@@ -27,20 +27,20 @@ use super::relays::{self, Questions};
 use super::renewal::Renewals;
 use super::{members, renewal};
 use crate::access::Caller;
-use crate::actors::state::{lock, BackCheck, Displacement, FrontEnd, Node};
+use crate::actors::state::{BackCheck, Displacement, FrontEnd, Node, lock};
 use crate::broker::clients::EXPIRY_MS;
 use crate::broker::flow::ByteBudget;
 use crate::broker::pop::Holder;
 use crate::config::broker::budgets::fitted;
-use crate::env::{spawn, Canary, Changes, ConnectionId, LogLimit, Millis};
+use crate::env::{Canary, Changes, ConnectionId, LogLimit, Millis, spawn};
 use crate::frontend::Backend;
-use crate::net::{next_connection_id, CallError, Charge, Gauge};
+use crate::net::{CallError, Charge, Gauge, next_connection_id};
 use crate::ops::access::Ticket;
 use crate::ops::{groups, pop};
 use crate::proto::body::HeartbeatData;
 use crate::proto::grpc::handles::TransactionHandle;
-use crate::proto::grpc::{code, frame, outbound, RecoverOrphanedTransaction, Status, TelemetryCommand};
-use crate::proto::message::{parse, BodyCrc, Parsed};
+use crate::proto::grpc::{RecoverOrphanedTransaction, Status, TelemetryCommand, code, frame, outbound};
+use crate::proto::message::{BodyCrc, Parsed, parse};
 use crate::proto::remoting::{Command, Language, Response};
 
 /// Maximum number of clients on one connection.

@@ -1,15 +1,15 @@
 //! One HTTP/2 connection: its task, and the state that its calls share.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
-use std::pin::{pin, Pin};
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{select, BoxFuture, Either};
+use futures::future::{BoxFuture, Either, select};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 
@@ -19,12 +19,12 @@ use super::exchange::Responses;
 use super::listener::{Phase, Stop};
 use super::send::Sending;
 use crate::actors::security::Snapshot;
-use crate::actors::state::{lock, Lane, Node};
+use crate::actors::state::{Lane, Node, lock};
 use crate::broker::flow::SessionFlow;
 use crate::env::{Changes, Millis, Stream};
-use crate::frontend::callers::Callers;
 use crate::frontend::Backend;
-use crate::net::{next_connection_id, Budget, Http2Io};
+use crate::frontend::callers::Callers;
+use crate::net::{Budget, Http2Io, next_connection_id};
 use crate::proto::grpc::frame;
 
 /// Maximum number of concurrent calls on one connection.
@@ -60,11 +60,7 @@ pub(super) enum End {
 
 impl From<h2::Error> for End {
     fn from(error: h2::Error) -> End {
-        if error.is_io() || error.is_remote() {
-            End::Broken(error.to_string())
-        } else {
-            End::Malformed(error)
-        }
+        if error.is_io() || error.is_remote() { End::Broken(error.to_string()) } else { End::Malformed(error) }
     }
 }
 
@@ -301,10 +297,6 @@ impl Task {
 
         ticks.stalled = if responses.is_stalled() { ticks.stalled + 1 } else { 0 };
         let ticks_max = if responses.is_short() { 1 } else { TIMEOUT_TICKS };
-        if ticks.stalled > ticks_max {
-            Err(End::Stalled)
-        } else {
-            Ok(())
-        }
+        if ticks.stalled > ticks_max { Err(End::Stalled) } else { Ok(()) }
     }
 }

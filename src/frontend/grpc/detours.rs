@@ -14,10 +14,10 @@ use super::places::Master;
 use crate::actors::broker::members::ask;
 use crate::actors::broker::reach::reaches;
 use crate::actors::state::lock;
-use crate::env::{spawn, Canary, Env, Millis};
+use crate::env::{Canary, Env, Millis, spawn};
 use crate::frontend::Backend;
-use crate::proto::body::peers::{PeerReport, OF_MASTER, REPORT};
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::body::peers::{OF_MASTER, PeerReport, REPORT};
+use crate::proto::remoting::{Command, own_request};
 
 /// The pause between two reachability tests of one master.
 const TEST_AGAIN_MS: u64 = 2_000;
@@ -102,11 +102,7 @@ async fn slaves_of(backend: &Backend, master: &Master) -> Vec<String> {
     let in_use = backend.grpc.detours.address_for(master);
     let listed = backend.routes.brokers_of(&backend.node, &master.name).await.unwrap_or_default();
     let slaves = Vec::from_iter(listed.into_values().filter(|address| *address != master.address));
-    if slaves.contains(&in_use) {
-        vec![in_use]
-    } else {
-        slaves
-    }
+    if slaves.contains(&in_use) { vec![in_use] } else { slaves }
 }
 
 async fn first_that_relays(env: &Env, slaves: Vec<String>, master: &Master) -> Option<String> {

@@ -1,10 +1,10 @@
 //! Reads a gRPC call's request and writes its responses, within the memory budgets.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use h2::server::SendResponse;
@@ -13,11 +13,11 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use tokio::sync::oneshot;
 
-use crate::broker::flow::Permit;
 use crate::broker::BrokerError;
+use crate::broker::flow::Permit;
 use crate::net::{Charge, Gauge};
 use crate::proto::grpc::frame::{self, FrameError, Frames};
-use crate::proto::grpc::{code, headers, Rpc};
+use crate::proto::grpc::{Rpc, code, headers};
 
 /// Unwritten bytes above which a connection's calls wait.
 const UNWRITTEN_BYTES_MAX: usize = 4 << 20;

@@ -12,17 +12,17 @@ use tokio::sync::oneshot;
 use super::acks::Consuming;
 use super::calls::Call;
 use super::client::Client;
-use super::links::{successful, Forwarder, WRITE_LIMIT_MS};
+use super::links::{Forwarder, WRITE_LIMIT_MS, successful};
 use super::members::TOPICS_MAX;
 use super::places::{self, Place};
 use crate::access::{Actions, Need};
 use crate::actors::state::lock;
 use crate::broker::groups::start::{RequestedStart, Wish};
-use crate::env::{spawn, Millis};
+use crate::env::{Millis, spawn};
 use crate::net::Charge;
 use crate::proto::grpc::Status;
 use crate::proto::remoting::requests::{QueryConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 /// How long a consumer's start waits for the masters. SDKs give a call 3 s.
 const WAIT: Duration = Duration::from_secs(1);

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::client::Client;
 use super::places::{self, Master};
@@ -21,14 +21,14 @@ use super::{detours, lite, relays};
 use crate::access::Caller;
 use crate::actors::state::lock;
 use crate::env::{Millis, Party};
+use crate::frontend::Backend;
 use crate::frontend::remoting::relay::HOLD;
 use crate::frontend::remoting::responses::ReplyTo;
-use crate::frontend::Backend;
-use crate::net::{admission, serve_dialed, CallError, ConnectionHandle, Output, OwnedConnection, Request, Service};
+use crate::net::{CallError, ConnectionHandle, Output, OwnedConnection, Request, Service, admission, serve_dialed};
 use crate::proto::grpc::handles::TransactionHandle;
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::{Status, code};
 use crate::proto::remoting::requests::{CheckTransactionState, NotifyUnsubscribeLite};
-use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
+use crate::proto::remoting::{Command, Head, RawFrame, own_request, request, response};
 
 /// How long a master may take to respond to a request that writes nothing.
 pub(super) const SHORT_LIMIT_MS: u64 = 2_000;
@@ -144,7 +144,7 @@ impl Client {
                 return Ok(Arc::clone(link));
             }
             Slot { failed: Some((at, status)), .. } if node.now().since(*at) < CONNECT_AGAIN_MS => {
-                return Err(status.clone())
+                return Err(status.clone());
             }
             _ => {}
         }

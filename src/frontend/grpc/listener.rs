@@ -5,14 +5,14 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
-use crate::env::{isolate_connection, spawn, Changes, Clock, Listener, LogLimit, Pass, Stream};
+use crate::env::{Changes, Clock, Listener, LogLimit, Pass, Stream, isolate_connection, spawn};
 use crate::frontend::Backend;
-use crate::net::{admission, Budget, SessionThreads};
+use crate::net::{Budget, SessionThreads, admission};
 
 /// Pause after a failed accept: most likely too many files are open.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);

@@ -17,15 +17,15 @@ use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
 use crate::frontend::Backend;
 use crate::ops::{groups, pop};
-use crate::proto::body::{to_vec, ConsumeType, ConsumerData, HeartbeatData, ProducerData};
+use crate::proto::body::{ConsumeType, ConsumerData, HeartbeatData, ProducerData, to_vec};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::grpc::kinds::client_type;
 use crate::proto::grpc::{
-    code, inbound, HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse,
+    HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse, code, inbound,
 };
 use crate::proto::message::names;
-use crate::proto::remoting::requests::{UnregisterClient, IS_GRPC, LEASE_HOLDER};
-use crate::proto::remoting::{request, version, Command};
+use crate::proto::remoting::requests::{IS_GRPC, LEASE_HOLDER, UnregisterClient};
+use crate::proto::remoting::{Command, request, version};
 
 /// Maximum number of topics in one client's settings, of its half messages, and of its renewed leases.
 pub(super) const TOPICS_MAX: usize = 1024;

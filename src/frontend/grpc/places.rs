@@ -6,27 +6,27 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::calls::Call;
-use super::links::{unreadable, SHORT_LIMIT_MS};
+use super::links::{SHORT_LIMIT_MS, unreadable};
 use crate::access::shown;
 use crate::actors::failover::Standing;
 use crate::actors::state::options::boot_options;
-use crate::actors::state::{lock, Node};
+use crate::actors::state::{Node, lock};
+use crate::broker::BrokerError;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
 use crate::broker::topics::hide_switched_off;
-use crate::broker::BrokerError;
 use crate::env::{Canary, Millis, Retry};
-use crate::frontend::remoting::relay::{Handling, HOLD};
 use crate::frontend::Backend;
+use crate::frontend::remoting::relay::{HOLD, Handling};
 use crate::ops::admin::changes::find_or_create_group;
 use crate::proto::body::{
-    from_slice, permission, BrokerData, QueueData, SubscriptionGroupConfig, TopicConfig, TopicRouteData,
+    BrokerData, QueueData, SubscriptionGroupConfig, TopicConfig, TopicRouteData, from_slice, permission,
 };
 use crate::proto::grpc::kinds::message_type;
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::{Status, code};
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// How long a topic's or group's setting that was fetched from another broker is cached.
 const CACHED_MS: u64 = 5_000;
@@ -80,19 +80,11 @@ impl Holder<'_> {
     }
 
     pub(super) fn readable(&self) -> i32 {
-        if permission::is_readable(self.queues.perm) {
-            self.queues.read_queue_nums.max(0)
-        } else {
-            0
-        }
+        if permission::is_readable(self.queues.perm) { self.queues.read_queue_nums.max(0) } else { 0 }
     }
 
     pub(super) fn writable(&self) -> i32 {
-        if permission::is_writable(self.queues.perm) {
-            self.queues.write_queue_nums.max(0)
-        } else {
-            0
-        }
+        if permission::is_writable(self.queues.perm) { self.queues.write_queue_nums.max(0) } else { 0 }
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use serde_json::json;
 use tokio::sync::oneshot;
 
@@ -13,10 +13,10 @@ use super::client::Client;
 use crate::actors::state::lock;
 use crate::broker::BrokerError;
 use crate::proto::body::client::{ConsumeMessageDirectlyResult, ConsumeResult};
-use crate::proto::body::{to_vec, ConsumeType};
-use crate::proto::grpc::{code, outbound, Nonce, TelemetryCommand, VerifyMessage};
-use crate::proto::message::{parse, BodyCrc, Parsed};
-use crate::proto::remoting::{request, response, Command, Response};
+use crate::proto::body::{ConsumeType, to_vec};
+use crate::proto::grpc::{Nonce, TelemetryCommand, VerifyMessage, code, outbound};
+use crate::proto::message::{BodyCrc, Parsed, parse};
+use crate::proto::remoting::{Command, Response, request, response};
 
 /// How long a client may take to reply.
 const LIMIT: Duration = Duration::from_secs(10);

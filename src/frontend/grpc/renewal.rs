@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use tokio::sync::Notify;
 
-use super::acks::{new_receipt, Consuming};
+use super::acks::{Consuming, new_receipt};
 use super::client::Client;
 use super::links::WRITE_LIMIT_MS;
 use super::places::{self, Master, Place};
@@ -19,7 +19,7 @@ use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Millis;
 use crate::net::Charge;
 use crate::proto::grpc::code;
-use crate::proto::message::receipt::{epoch_of, Origin, Receipt};
+use crate::proto::message::receipt::{Origin, Receipt, epoch_of};
 use crate::proto::remoting::requests::{ATTEMPT_ID, LEASE_HOLDER};
 
 const SCAN_INTERVAL: Duration = Duration::from_secs(2);

@@ -12,8 +12,8 @@ use super::places::{self, ConsumeKind};
 use crate::access::{Actions, Need};
 use crate::proto::grpc::kinds::{address_scheme, message_type, permission};
 use crate::proto::grpc::{
-    code, inbound, Address, Assignment, Broker, Endpoints, MessageQueue, QueryAssignmentRequest,
-    QueryAssignmentResponse, QueryRouteRequest, QueryRouteResponse, Resource, Status,
+    Address, Assignment, Broker, Endpoints, MessageQueue, QueryAssignmentRequest, QueryAssignmentResponse,
+    QueryRouteRequest, QueryRouteResponse, Resource, Status, code, inbound,
 };
 
 /// The maximum size of a request's endpoints, which the response repeats for each queue.

@@ -7,35 +7,35 @@ use std::task::Context;
 use std::thread::LocalKey;
 use std::time::Duration;
 
-use futures::future::{join_all, BoxFuture};
 use futures::FutureExt;
+use futures::future::{BoxFuture, join_all};
 use slab::Slab;
 use tokio::sync::oneshot;
 
 use super::calls::Call;
-use super::links::{unreadable, Link, WRITE_LIMIT_MS};
+use super::links::{Link, WRITE_LIMIT_MS, unreadable};
 use super::targets::Targets;
 use super::{members, places, status};
 use crate::access::{Actions, Need};
 use crate::actors::address::Stopping;
 use crate::actors::log_writer::Durability;
-use crate::actors::state::{lock, Log, Node, QueueCache};
+use crate::actors::state::{Log, Node, QueueCache, lock};
+use crate::broker::BrokerError;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::send::SendRequest;
 use crate::broker::topics::TopicView;
 use crate::broker::transaction::sender::can_record;
-use crate::broker::BrokerError;
-use crate::frontend::callers::{pace, SEND_WAIT_MAX};
+use crate::frontend::callers::{SEND_WAIT_MAX, pace};
 use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::inbound::{self, Checked, Limits};
 use crate::proto::grpc::kinds::message_type;
-use crate::proto::grpc::{code, frame, Resource, SendMessageRequest, SendMessageResponse, SendResultEntry, Status};
+use crate::proto::grpc::{Resource, SendMessageRequest, SendMessageResponse, SendResultEntry, Status, code, frame};
 use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse};
-use crate::proto::remoting::{request, response, version, Command, Text};
+use crate::proto::remoting::{Command, Text, request, response, version};
 
 /// Maximum number of messages in one request.
 const MESSAGES_MAX: usize = 1024;
@@ -156,12 +156,12 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     let targets = Targets::of(&call, topic, &route, &holders)?;
     let is_any = |kind| messages.iter().any(|message| message.kind == kind);
     let only = places::topic_type(&call, topic, &holders).await?;
-    if let Some(only) = only {
-        if let Some(other) = messages.iter().find(|message| message.kind != only) {
-            let [only, other] = [only, other.kind].map(message_type::name);
-            let why = format!("topic `{topic}` takes {only} messages, this one is {other}");
-            return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
-        }
+    if let Some(only) = only
+        && let Some(other) = messages.iter().find(|message| message.kind != only)
+    {
+        let [only, other] = [only, other.kind].map(message_type::name);
+        let why = format!("topic `{topic}` takes {only} messages, this one is {other}");
+        return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
     }
     if only.is_none() && call.node().settings().extra.enable_topic_message_type_check && is_any(message_type::LITE) {
         let why = format!("topic `{topic}` does not have the type LITE, so it has no lite topics");

@@ -1,8 +1,8 @@
 //! Maps broker errors and remoting response codes to the statuses of the gRPC protocol.
 
 use crate::broker::BrokerError;
-use crate::proto::grpc::{code, Status, Time};
-use crate::proto::remoting::{response, Command, Reason};
+use crate::proto::grpc::{Status, Time, code};
+use crate::proto::remoting::{Command, Reason, response};
 
 impl From<BrokerError> for Status {
     fn from(error: BrokerError) -> Status {

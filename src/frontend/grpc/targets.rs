@@ -4,7 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::avoided::Health;
 use super::calls::Call;
@@ -12,9 +12,9 @@ use super::keys;
 use super::links::Link;
 use super::places::{Holder, Place};
 use crate::access::shown;
-use crate::env::{spawn, Canary};
+use crate::env::{Canary, spawn};
 use crate::proto::body::TopicRouteData;
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::{Status, code};
 
 /// A master that takes longer for a send counts as unresponsive. That must be known before the client's next attempt.
 const SILENT_AFTER_MS: u64 = 1_000;

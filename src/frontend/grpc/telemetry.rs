@@ -5,20 +5,20 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use h2::RecvStream;
 use prost::Message as _;
 use tokio::sync::mpsc;
 
-use super::calls::{unread_status, Call};
+use super::calls::{Call, unread_status};
 use super::client::Client;
 use super::exchange::{Reader, Responder, Unread};
 use super::members::{self, TOPICS_MAX};
 use super::receive::POLL_MS_MAX;
 use super::{group_start, places, send};
-use crate::access::{shown, SMALL_BODY_BYTES};
+use crate::access::{SMALL_BODY_BYTES, shown};
 use crate::actors::state::lock;
-use crate::broker::lite::{refuse_lite_group, LiteGroup, NEEDS_LITE_CONSUMER};
+use crate::broker::lite::{LiteGroup, NEEDS_LITE_CONSUMER, refuse_lite_group};
 use crate::broker::pop::BATCH_MAX;
 use crate::env::Pass;
 use crate::ops::groups;
@@ -28,8 +28,8 @@ use crate::proto::filter::SubscriptionData;
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::kinds::client_type;
 use crate::proto::grpc::{
-    frame, inbound, lite, CustomizedBackoff, ExponentialBackoff, Method, Metric, Publishing, RetryPolicy, Settings,
-    Status, Subscription, TelemetryCommand, Time,
+    CustomizedBackoff, ExponentialBackoff, Method, Metric, Publishing, RetryPolicy, Settings, Status, Subscription,
+    TelemetryCommand, Time, frame, inbound, lite,
 };
 use crate::proto::remoting::Language;
 

@@ -1,7 +1,7 @@
 //! EndTransaction and RecallMessage.
 
 use super::calls::Call;
-use super::links::{unreadable, WRITE_LIMIT_MS};
+use super::links::{WRITE_LIMIT_MS, unreadable};
 use super::places::{self, Place};
 use crate::access::{Actions, Need};
 use crate::broker::transaction::Decision;
@@ -12,11 +12,11 @@ use crate::ops::transactions::{self, End};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::kinds::{message_type, resolution, transaction_source};
 use crate::proto::grpc::{
-    code, inbound, EndTransactionRequest, RecallMessageRequest, RecallMessageResponse, Status, StatusResponse,
+    EndTransactionRequest, RecallMessageRequest, RecallMessageResponse, Status, StatusResponse, code, inbound,
 };
-use crate::proto::message::{sys_flag, RecallHandle};
+use crate::proto::message::{RecallHandle, sys_flag};
 use crate::proto::remoting::requests::{self, EndTransaction, RecallMessage};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// The longest handle that is passed on.
 const HANDLE_BYTES_MAX: usize = 2048;

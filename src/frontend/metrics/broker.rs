@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::report::{Name, Report};
 use crate::broker::admin::statistics::{Protocol, Statistics};
-use crate::frontend::{grpc, Backend};
+use crate::frontend::{Backend, grpc};
 use crate::ha::replicas::SlaveId;
 use crate::ops::admin::runtime::earliest_store_time;
 use crate::proto::message::system::TRANS_HALF_TOPIC;

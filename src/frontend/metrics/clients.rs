@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::report::{Name, Report};
 use crate::broker::clients::Connection;
 use crate::frontend::Backend;
-use crate::ops::admin::progress::{progress_of, Wanted};
+use crate::ops::admin::progress::{Wanted, progress_of};
 use crate::proto::body::ConsumeType;
 use crate::proto::message::{names, system};
 use crate::proto::remoting::version;
@@ -37,11 +37,7 @@ pub(super) fn add(report: &mut Report, backend: &Backend) {
 }
 
 fn flag(value: bool) -> &'static str {
-    if value {
-        "true"
-    } else {
-        "false"
-    }
+    if value { "true" } else { "false" }
 }
 
 /// Adds the traffic metrics. As in RocketMQ, retry and dead-letter topics are left out, but a dead letter whose

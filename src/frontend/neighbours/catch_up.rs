@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 
-use super::survey::{self, master_of, table_at};
 use super::Parts;
+use super::survey::{self, master_of, table_at};
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users::fetch_from;
 use crate::actors::state::Node;
 use crate::broker::modes::Mode;
 use crate::broker::neighbours::catch_up::{
-    can_copy_from, group_update, read_permissions, topic_update, CatchUp, Steps,
+    CatchUp, Steps, can_copy_from, group_update, read_permissions, topic_update,
 };
 use crate::env::Canary;
 use crate::ops::access::change_users;
@@ -19,7 +19,7 @@ use crate::ops::admin::changes::{copy_group_settings, delete_groups, delete_topi
 use crate::ops::assignment::set_mode;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper};
-use crate::proto::marks::{Edit, PendingChange, Row, PENDING_CHANGES_MAX};
+use crate::proto::marks::{Edit, PENDING_CHANGES_MAX, PendingChange, Row};
 use crate::proto::remoting::request;
 
 /// The result of one step of a pending change: its deletion, or its copy.

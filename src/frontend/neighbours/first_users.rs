@@ -1,11 +1,11 @@
 //! Copies the cluster's users to a master with a new store. The users of its settings stay only if the cluster has none.
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 
-use super::survey::{self, master_of};
 use super::Parts;
+use super::survey::{self, master_of};
 use crate::access::Table;
-use crate::actors::broker::slave_sync::users::{fetch_from, keep_own, UsersRefused};
+use crate::actors::broker::slave_sync::users::{UsersRefused, fetch_from, keep_own};
 use crate::actors::state::Node;
 use crate::broker::neighbours::first_users::{has_cluster_users, has_stale_users, must_ask};
 use crate::ops::access::change_users;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use super::{survey, Parts};
+use super::{Parts, survey};
 use crate::actors::broker::route_lookup::{self, RouteResponse};
-use crate::broker::neighbours::key_lists::{are_routes_complete, lacks_list, list_of, KeyLists};
+use crate::broker::neighbours::key_lists::{KeyLists, are_routes_complete, lacks_list, list_of};
 use crate::ops::admin::changes::save_topics;
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 use crate::proto::key_queues::{self, KeyQueues};

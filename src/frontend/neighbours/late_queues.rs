@@ -4,19 +4,19 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 
-use super::survey::{self, master_of, table_at};
 use super::Parts;
+use super::survey::{self, master_of, table_at};
 use crate::actors::broker::other_starts::clock_shift_of;
 use crate::actors::state::Tables;
 use crate::broker::groups::start::shifted;
-use crate::broker::neighbours::late_queues::{consumers, LateQueues, Queues, Reason};
+use crate::broker::neighbours::late_queues::{LateQueues, Queues, Reason, consumers};
 use crate::broker::offsets::First;
 use crate::broker::{Effect, QueueKey};
 use crate::env::Canary;
 use crate::ops::group_start::Starts;
+use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::{Readers, StoredGroups};
-use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::remoting::request;
 use crate::proto::roster::Listed;
@@ -154,12 +154,12 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
                     starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(zero)
                 }
             };
-            if let Some((start, First { offset: 1.., .. })) = start.zip(first) {
-                if tables.group_directory.get(&group).is_none() {
-                    // Record the start too: without it, this offset could stand for a start at any earlier time.
-                    starts.ensure_group(&group);
-                    starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
-                }
+            if let Some((start, First { offset: 1.., .. })) = start.zip(first)
+                && tables.group_directory.get(&group).is_none()
+            {
+                // Record the start too: without it, this offset could stand for a start at any earlier time.
+                starts.ensure_group(&group);
+                starts.adopt(&lane, (&group, &topic), start, start.log_end).await?;
             }
             if let Some(first) = first {
                 crate::sometimes!("a group got the first offset of a queue that came later");

@@ -10,7 +10,7 @@ use super::Parts;
 use crate::actors::broker::members::connect_to;
 use crate::actors::broker::roster::{of_own_cluster, pairs_at};
 use crate::actors::state::Node;
-use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
+use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
 use crate::proto::remoting::response;
 use crate::proto::roster::{Listed, Roster};
 

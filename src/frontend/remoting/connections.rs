@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
 use crate::access::Caller;
-use crate::actors::state::{lock, BackCheck, Displacement, FrontEnd};
+use crate::actors::state::{BackCheck, Displacement, FrontEnd, lock};
 use crate::env::ConnectionId;
 use crate::net::{CallError, ConnectionHandle};
 use crate::ops::access::Ticket;
 use crate::proto::message::{ids, system};
 use crate::proto::remoting::requests::{CheckTransactionState, NotifyConsumerIdsChanged, NotifyUnsubscribeLite};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{Command, request};
 
 /// The open remoting connections. Take these two locks after those of the broker's tables, and never both at once.
 #[derive(Default)]

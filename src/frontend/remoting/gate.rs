@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::owed::RunEnd;
-use crate::access::requests::{describe_change, needs, Needs};
-use crate::access::{Caller, Denied, Need, Rules, Source, SMALL_BODY_BYTES};
+use crate::access::requests::{Needs, describe_change, needs};
+use crate::access::{Caller, Denied, Need, Rules, SMALL_BODY_BYTES, Source};
 use crate::actors::security::{AccessControl, Snapshot};
 use crate::env::Canary;
 use crate::frontend::Backend;
 use crate::net::{ConnectionHandle, Output};
 use crate::ops::access::Ticket;
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{request, Head, Response};
+use crate::proto::remoting::{Head, Response, request};
 
 /// One connection's snapshot of the access rules.
 pub(super) struct Gate {
@@ -134,10 +134,11 @@ pub(super) fn check<'a>(
     let note_consumer = |denied: &Denied| {
         let is_consumers =
             matches!(code, request::HEART_BEAT | request::GET_CONSUMER_LIST_BY_GROUP | request::QUERY_ASSIGNMENT);
-        if is_consumers && body.len() <= UNSIGNED_BODY_BYTES {
-            if let Ok(needs) = needs(code, &head.ext, body) {
-                access.audit.refused_consumer(peer, &needs, denied);
-            }
+        if is_consumers
+            && body.len() <= UNSIGNED_BODY_BYTES
+            && let Ok(needs) = needs(code, &head.ext, body)
+        {
+            access.audit.refused_consumer(peer, &needs, denied);
         }
     };
     let caller = rules.authenticate(source, code, name, is_by).inspect_err(note_consumer).map_err(refused)?;

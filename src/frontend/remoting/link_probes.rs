@@ -7,12 +7,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use crate::access::Meter;
 use crate::env::Clock;
 use crate::net::{Answer, ConnectionHandle};
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 /// The request code of a probe. Any response shows that the link is alive.
 pub(super) const PROBE: i32 = own_request::GET_STANDING;

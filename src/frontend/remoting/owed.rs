@@ -4,7 +4,7 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use futures::future::{select, BoxFuture, Either};
+use futures::future::{BoxFuture, Either, select};
 
 use super::handlers::pop;
 use super::responses::ReplyTo;
@@ -12,7 +12,7 @@ use crate::broker::pull::flag;
 use crate::env::Changes;
 use crate::net::Answer;
 use crate::proto::remoting::requests::PullHeader;
-use crate::proto::remoting::{request, response, Head, RawFrame, Response};
+use crate::proto::remoting::{Head, RawFrame, Response, request, response};
 
 /// The kind of a long poll. After an empty result its client polls again at once; after an error it would pause.
 #[derive(Clone, Copy, Debug)]

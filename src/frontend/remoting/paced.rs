@@ -85,10 +85,6 @@ impl Paced {
         let left = self.sends.front()?.due.saturating_sub(clock.monotonic());
         let is_due = left.is_zero()
             || lock(self.timer.get_or_insert_with(|| Mutex::new(clock.sleep(left)))).as_mut().poll(cx).is_ready();
-        if is_due {
-            self.pop()
-        } else {
-            None
-        }
+        if is_due { self.pop() } else { None }
     }
 }

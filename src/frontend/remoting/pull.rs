@@ -4,25 +4,25 @@ use std::cell::RefCell;
 use std::pin::pin;
 use std::sync::Arc;
 
-use futures::future::{select, Either};
 use futures::FutureExt;
+use futures::future::{Either, select};
 
-use super::gate::{refuse, Admitted};
+use super::gate::{Admitted, refuse};
 use super::owed::{LongPoll, Owed};
-use super::responses::{refusal, ReplyTo};
+use super::responses::{ReplyTo, refusal};
 use super::service::{BrokerConnection, REQUEST_BYTES};
 use super::store_host::Host;
 use crate::actors::state::Lane;
+use crate::broker::BrokerError;
 use crate::broker::pull::{self, PullRequest, ReadStatus};
 use crate::broker::send_back::Keeps;
-use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
 use crate::ops::access::Ticket;
 use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters, Pulled};
 use crate::proto::remoting::requests::PullHeader;
-use crate::proto::remoting::{request, response, ExtSink, Head, Language, Response, ResponseFrame};
+use crate::proto::remoting::{ExtSink, Head, Language, Response, ResponseFrame, request, response};
 
 thread_local! {
     /// The header of the response being written.

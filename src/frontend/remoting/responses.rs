@@ -1,10 +1,10 @@
 //! Addresses a response to its request, and encodes broker errors as responses.
 
+use crate::broker::BrokerError;
 use crate::broker::send::SendRules;
 use crate::broker::send_back::Keeps;
-use crate::broker::BrokerError;
 use crate::net::Answer;
-use crate::proto::remoting::{encode_response, request, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{Head, RawFrame, Response, Serialization, encode_response, request};
 
 /// What is needed to address the response to a request.
 #[derive(Clone, Copy, Debug)]

@@ -6,22 +6,22 @@ use std::task::Context;
 use std::thread::LocalKey;
 
 use super::owed::Owed;
-use super::responses::{send_refusal, ReplyTo};
+use super::responses::{ReplyTo, send_refusal};
 use super::service::BrokerConnection;
 use crate::access::Caller;
 use crate::actors::log_writer::Durability;
 use crate::actors::state::{Node, Settings};
-use crate::broker::send::SendRequest;
 use crate::broker::BrokerError;
+use crate::broker::send::SendRequest;
 use crate::env::{ConnectionId, Millis};
-use crate::frontend::forwarding::client_address;
 use crate::frontend::Backend;
+use crate::frontend::forwarding::client_address;
 use crate::net::{Answer, Output};
-use crate::ops::send::{note_refused_one_way, Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
+use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken, note_refused_one_way};
 use crate::proto::message::ids;
 use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::requests::SendHeader;
-use crate::proto::remoting::{request, response, ExtSink, Head, RawFrame, Response, ResponseFrame};
+use crate::proto::remoting::{ExtSink, Head, RawFrame, Response, ResponseFrame, request, response};
 
 thread_local! {
     /// The properties of the current send, with their JSON escapes decoded.

@@ -1,8 +1,8 @@
 //! Dispatches a broker's remoting requests: sends and pulls on a fast path, all others to a handler.
 
 use std::net::SocketAddr;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
@@ -12,12 +12,13 @@ use super::gate::{Admitted, Gate};
 use super::owed::{Owed, RunEnd};
 use super::paced::Paced;
 use super::relay::held::requests_in;
-use super::responses::{refusal, ReplyTo};
+use super::responses::{ReplyTo, refusal};
 use super::store_host::StoreHost;
 use super::{handlers, link_probes, pull, send};
 use crate::access::requests::is_between_servers;
 use crate::access::{Caller, Meter, Source};
 use crate::actors::state::{Lane, Node, QueueCache};
+use crate::broker::BrokerError;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
@@ -25,17 +26,16 @@ use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
-use crate::broker::BrokerError;
-use crate::frontend::callers::{one_way_wait_max, pace, Callers, SEND_WAIT_MAX};
-use crate::frontend::metrics::Stopwatch;
 use crate::frontend::Backend;
+use crate::frontend::callers::{Callers, SEND_WAIT_MAX, one_way_wait_max, pace};
+use crate::frontend::metrics::Stopwatch;
 use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
-use crate::ops::send::{note_refused_one_way, Sends};
+use crate::ops::send::{Sends, note_refused_one_way};
 use crate::proto::message::names;
-use crate::proto::remoting::requests::{SendHeader, LITE_TOPIC};
-use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response, Text};
+use crate::proto::remoting::requests::{LITE_TOPIC, SendHeader};
+use crate::proto::remoting::{Command, Head, RawFrame, Response, Text, request, response};
 
 /// Serves the connections of one broker.
 pub struct BrokerService {
@@ -352,10 +352,10 @@ impl BrokerService {
                 Ok(())
             }
         };
-        if head.code == request::HEART_BEAT {
-            if let Some(gate) = &mut gate {
-                gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
-            }
+        if head.code == request::HEART_BEAT
+            && let Some(gate) = &mut gate
+        {
+            gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
         }
         connection.gate = gate;
         served
@@ -404,10 +404,11 @@ impl BrokerService {
                 let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
                     Ok(permit) => permit,
                     Err(error) => {
-                        if head.code == request::CONSUMER_SEND_MSG_BACK && Keeps::of(head.language) == Keeps::Never {
-                            if let Some(group) = head.ext.str("group") {
-                                self.backend.tables.offsets().expect_drops(&group);
-                            }
+                        if head.code == request::CONSUMER_SEND_MSG_BACK
+                            && Keeps::of(head.language) == Keeps::Never
+                            && let Some(group) = head.ext.str("group")
+                        {
+                            self.backend.tables.offsets().expect_drops(&group);
                         }
                         reply.write(&mut output.bytes, &refusal(&error));
                         return Ok(());

@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::service::BrokerConnection;
 use crate::actors::broker::route_lookup::side_of;

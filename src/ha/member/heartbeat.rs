@@ -35,11 +35,7 @@ pub(crate) struct Start<'a> {
 impl Start<'_> {
     /// Returns the position before which the disk has lost the log; 0 if it has lost nothing.
     pub(crate) fn lost_before(&self) -> u64 {
-        if self.record.id.is_some() && self.log_min > self.record.oldest {
-            self.log_min
-        } else {
-            0
-        }
+        if self.record.id.is_some() && self.log_min > self.record.oldest { self.log_min } else { 0 }
     }
 
     pub(super) fn application(&self) -> Application {

@@ -28,7 +28,7 @@ use self::messages::{Command, Event, Facts, StartRefusal};
 use self::record::{MemberRecord, Stage};
 use self::standing::{Phase, Standing};
 use super::succession::{Others, Succession};
-use crate::env::{invariant, Millis};
+use crate::env::{Millis, invariant};
 use crate::nameserver::Master;
 use crate::proto::controller::{Application, Group, HeartbeatAnswer};
 use crate::proto::ha::member::Hello;
@@ -266,10 +266,10 @@ impl Member {
             self.enter(State::Slave(None), out);
             out.push(Command::Register);
         }
-        if let State::Slave(link) = &self.state {
-            if link.as_ref().map(|link| link.epoch) != group.master.map(|_| group.epoch) {
-                self.change_master(&group, id, out);
-            }
+        if let State::Slave(link) = &self.state
+            && link.as_ref().map(|link| link.epoch) != group.master.map(|_| group.epoch)
+        {
+            self.change_master(&group, id, out);
         }
     }
 

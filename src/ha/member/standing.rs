@@ -83,7 +83,7 @@ impl Standing {
             (Phase::Joining, _) | (_, None) => "the broker waits to join its group",
             (_, Some((group, _))) if group.master.is_none() => "the group has no master",
             (_, Some((group, id))) if group.trusts(id) || group.members.get(&id).is_some_and(|own| own.learner) => {
-                return None
+                return None;
             }
             (_, Some((group, id))) if group.set.contains(&id) => "the broker is doubted until it has caught up",
             _ => "the broker is not in the in-sync set",

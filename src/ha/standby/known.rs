@@ -96,7 +96,7 @@ impl KnownCluster {
             match sent.get(name).filter(|group| group.id != own.id) {
                 Some(group) if group.former_ids.contains(&own.id) => return Err(Misfit::Recovered),
                 Some(_) if is_same_cluster || own.retired || own.manual => {
-                    return Err(Misfit::FoundedAnew(name.clone()))
+                    return Err(Misfit::FoundedAnew(name.clone()));
                 }
                 _ => {}
             }

@@ -7,10 +7,10 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use futures::future::{select, Either, Fuse, FusedFuture, FutureExt};
+use futures::future::{Either, Fuse, FusedFuture, FutureExt, select};
 use http::{Request, Response};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::client::conn::http1::{handshake, Connection, SendRequest};
+use hyper::client::conn::http1::{Connection, SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 
 use super::XML_BYTES_MAX;
@@ -85,10 +85,10 @@ impl Endpoint {
             *request.uri_mut() = url.parse::<http::Uri>().map_err(|error| BucketError::Refused(error.to_string()))?;
         }
         // The server may have closed an idle connection, so a failure is retried on a new one.
-        if let Some(link) = self.take_idle() {
-            if let Ok(response) = self.exchange(link, request.clone(), len_max).await {
-                return Ok(response);
-            }
+        if let Some(link) = self.take_idle()
+            && let Ok(response) = self.exchange(link, request.clone(), len_max).await
+        {
+            return Ok(response);
         }
         self.exchange(self.connect().await?, request, len_max).await
     }

@@ -76,7 +76,7 @@ fn remedy(status: StatusCode, code: &str, region: Option<String>) -> Option<Stri
         _ if status.is_server_error() || [408, 429].contains(&status.as_u16()) => return None,
         _ if code.starts_with("KMS.") => "check tieredStoreKmsKeyId, that this key is enabled, and the right to use it",
         (_, Some(region)) if status != StatusCode::FORBIDDEN => {
-            return Some(format!("the bucket is in the region {region}; correct tieredStoreRegion and tieredStoreUrl"))
+            return Some(format!("the bucket is in the region {region}; correct tieredStoreRegion and tieredStoreUrl"));
         }
         ("AuthorizationHeaderMalformed", _) => "check tieredStoreRegion",
         _ if status.is_redirection() => "no redirect is followed; give the final address in tieredStoreUrl",

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use aws_credential_types::Credentials;
 use bytes::Bytes;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use http::{HeaderValue, Method, Request, Uri};
 use serde::Deserialize;
 use time::format_description::well_known::Rfc3339;
@@ -15,8 +15,8 @@ use time::format_description::well_known::Rfc3339;
 use super::endpoint::{Endpoint, Way};
 use super::{encoded, errors, key_file, text_of};
 use crate::env::real::process;
-use crate::env::{offload, BucketError, Env, Millis, Published};
-use crate::net::reload::{follow_files, Files};
+use crate::env::{BucketError, Env, Millis, Published, offload};
+use crate::net::reload::{Files, follow_files};
 
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// The timeout for obtaining credentials. It is shorter than that of a bucket request, and longer than that of a

@@ -15,12 +15,12 @@ use aws_sigv4::http_request::{
     UriPathNormalizationMode,
 };
 use aws_sigv4::sign::v4::SigningParams;
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use http::{Method, Request, Response};
 use http_body_util::Full;
 use md5::{Digest, Md5};
-use percent_encoding::{utf8_percent_encode, AsciiSet, NON_ALPHANUMERIC};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use time::format_description::well_known::Rfc3339;
 
 use self::endpoint::Endpoint;
@@ -28,7 +28,7 @@ pub(crate) use self::endpoint::Way;
 pub(crate) use self::errors::judge;
 use self::login::Login;
 pub(crate) use self::login::Source;
-use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed, Millis};
+use crate::env::{Bucket, BucketCall, BucketError, Env, Listed, Millis, offload};
 
 /// The maximum size of an XML response. A listing of 1,000 objects has a few hundred KiB.
 const XML_BYTES_MAX: usize = 8 << 20;

@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name, Resumption};
-use rustls::crypto::{verify_tls12_signature, verify_tls13_signature, WebPkiSupportedAlgorithms};
+use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, SignatureScheme};
 
 use super::pem::{self, Certificates};
 use super::stream::TlsStream;
-use super::{provider, CertificateRefused, Expiry, KeyFiles, Time, SERVER_OF_VERSION_1};
+use super::{CertificateRefused, Expiry, KeyFiles, SERVER_OF_VERSION_1, Time, provider};
 use crate::env::{Clock, Env, Published, Stream};
-use crate::net::reload::{follow_files, Files};
+use crate::net::reload::{Files, follow_files};
 use crate::proto::error_texts::is_about_certificate_version;
 
 /// Where Debian, Red Hat, SUSE, Alpine and macOS keep their CAs.

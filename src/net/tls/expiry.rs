@@ -55,10 +55,8 @@ impl Expiry {
             return Ok(());
         };
         let has_valid = self.in_use().get(side).is_some_and(|old| old.own.fault(now).is_none());
-        if has_valid {
-            if let Some(fault) = own.fault(now) {
-                return Err(format!("{}: the certificate {fault}", path.display()));
-            }
+        if has_valid && let Some(fault) = own.fault(now) {
+            return Err(format!("{}: the certificate {fault}", path.display()));
         }
         let both = |a: Validity, b: Validity| Validity { from: a.from.max(b.from), until: a.until.min(b.until) };
         let certificate = chain[0].clone();

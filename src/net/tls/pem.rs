@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use rustls::{InconsistentKeys, RootCertStore};
 
-use super::{provider, KeyFiles};
+use super::{KeyFiles, provider};
 use crate::net::reload::Files;
 
 pub(super) type Certificates = Vec<CertificateDer<'static>>;

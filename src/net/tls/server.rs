@@ -7,14 +7,14 @@ use std::sync::Arc;
 use rustls::crypto::CryptoProvider;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{version, ServerConfig, ServerConnection, SupportedCipherSuite, SupportedProtocolVersion};
+use rustls::{ServerConfig, ServerConnection, SupportedCipherSuite, SupportedProtocolVersion, version};
 
 use super::pem::{self, Certificates};
 use super::self_signed::Ensure;
 use super::stream::TlsStream;
-use super::{provider, Expiry, KeyFiles, Time};
+use super::{Expiry, KeyFiles, Time, provider};
 use crate::env::{Clock, Env, Published, Stream};
-use crate::net::reload::{follow_files, Files};
+use crate::net::reload::{Files, follow_files};
 
 /// `tls.server.need.client.auth`, with the file of the CAs.
 #[derive(Clone, Debug)]

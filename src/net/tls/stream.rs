@@ -4,10 +4,10 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 
-use rustls::pki_types::CertificateDer;
 use rustls::Connection;
+use rustls::pki_types::CertificateDer;
 
 use crate::env::Stream;
 

@@ -19,7 +19,7 @@ use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
 use crate::config::{promises, retirement};
-use crate::env::{pause_point, spawn, Canary, Env};
+use crate::env::{Canary, Env, pause_point, spawn};
 use crate::maps::CollectMap;
 use crate::ops::group_start::Starts;
 use crate::ops::only_on_master;

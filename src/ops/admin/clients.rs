@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::broker::clients::{Clients, Connection as Known};
 use crate::broker::BrokerError;
+use crate::broker::clients::{Clients, Connection as Known};
 use crate::env::Millis;
 use crate::maps::CollectMap;
 use crate::proto::body::client::QuerySubscriptionResponseBody;

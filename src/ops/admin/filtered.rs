@@ -6,10 +6,10 @@ use std::sync::Arc;
 use crate::access::shown;
 use crate::broker::clients::Clients;
 use crate::maps::CollectMap;
+use crate::proto::QueueOffset;
 use crate::proto::body::reports::{QueueProgress, Unmatched};
 use crate::proto::filter::{Filter, SubscriptionData};
-use crate::proto::message::{parse, properties, BodyCrc, Parsed};
-use crate::proto::QueueOffset;
+use crate::proto::message::{BodyCrc, Parsed, parse, properties};
 use crate::store::{ConsumeQueue, QueueEntry, Store};
 
 /// The maximum number of messages per queue that are tested against a tag filter to estimate the lag. `RECORDS_MAX` is
@@ -47,11 +47,7 @@ impl Selection {
     }
 
     fn tested_max(&self) -> u64 {
-        if self.is_of_tags() {
-            ENTRIES_MAX
-        } else {
-            RECORDS_MAX
-        }
+        if self.is_of_tags() { ENTRIES_MAX } else { RECORDS_MAX }
     }
 
     /// Whether the filter matches the message. A message that cannot be read is treated as matching.

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use super::clients::consumer_connections;
 use super::lite::without_subscriber;
-use super::progress::{progress_of, stored_at, Progress, Wanted};
+use super::progress::{Progress, Wanted, progress_of, stored_at};
 use super::retries::RetryCounter;
 use super::unreadable;
 use crate::actors::state::{Log, Node, Peers, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
-use crate::broker::offsets::{Pace, PACE_WINDOW_MS};
+use crate::broker::offsets::{PACE_WINDOW_MS, Pace};
 use crate::broker::pop::Holder;
 use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
@@ -19,9 +19,9 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::maps::CollectMap;
 use crate::ops::misses;
 use crate::proto::body::reports::{
-    Barrier, Finishing, GroupReport, GroupSummary, MixedReaders, QueueProgress, TopicProgress, LATELY_MS,
+    Barrier, Finishing, GroupReport, GroupSummary, LATELY_MS, MixedReaders, QueueProgress, TopicProgress,
 };
-use crate::proto::body::{permission, MessageModel};
+use crate::proto::body::{MessageModel, permission};
 use crate::proto::message::names;
 use crate::store::{Boundary, ConsumeQueue};
 
@@ -57,11 +57,7 @@ impl GroupReporter<'_> {
         summary.idle_ms =
             view.map(
                 |view| {
-                    if summary.members.is_empty() {
-                        view.bounded_idle_ms(node.wall(), node.now()) as i64
-                    } else {
-                        0
-                    }
+                    if summary.members.is_empty() { view.bounded_idle_ms(node.wall(), node.now()) as i64 } else { 0 }
                 },
             );
         for progress in progress_of(tables, &log.store, group, Wanted::All) {

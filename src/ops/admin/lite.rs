@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::actors::state::lite::groups_of;
 use crate::actors::state::Tables;
-use crate::broker::lite::LiteGroup;
+use crate::actors::state::lite::groups_of;
 use crate::broker::BrokerError;
+use crate::broker::lite::LiteGroup;
 use crate::env::Millis;
 use crate::proto::body::lite::{LiteGroupReport, LiteReport, LiteRow, ROWS_MAX};
-use crate::store::lite::IncarnationView;
 use crate::store::Store;
+use crate::store::lite::IncarnationView;
 
 /// The maximum number of subscribers that a report lists for one lite topic in one group.
 const SUBSCRIBERS_MAX: usize = 20;

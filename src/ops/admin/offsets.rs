@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::broker::Effect;
 use crate::broker::clients::Clients;
 use crate::broker::directory::Directory;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicView;
-use crate::broker::Effect;
 use crate::proto::body::offsets::QueryCorrectionOffsetBody;
 use crate::store::Store;
 
-use super::progress::{progress, Wanted};
+use super::progress::{Wanted, progress};
 
 /// Returns, for each queue, the smallest offset of all groups except those in the comma-separated `filter`. Where the
 /// group `compare` is itself behind that offset, there is nothing to correct, and the result is `i64::MAX`. Offsets

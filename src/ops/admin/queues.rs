@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use crate::broker::clients::Clients;
 use crate::broker::BrokerError;
-use crate::proto::filter::{ExpressionType, SubscriptionData};
+use crate::broker::clients::Clients;
 use crate::proto::QueueOffset;
+use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::store::{EntryForFilter, ReadLimits, Store};
 
 use super::unreadable;

@@ -6,7 +6,7 @@ use std::future::Future;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use serde_json::Value;
 
 use crate::access::{Caller, User};
@@ -14,8 +14,8 @@ use crate::actors::state::{Log, Node, Tables};
 use crate::config::properties;
 use crate::env::{Canary, Secret};
 use crate::maps::CollectMap;
-use crate::proto::body::changes::{self, RecordedChange, Values};
 use crate::proto::body::MessageModel;
+use crate::proto::body::changes::{self, RecordedChange, Values};
 
 /// How long a response waits for its change history entry to be stored. The change is already made, and the caller must
 /// learn that before it times out.
@@ -211,7 +211,7 @@ impl Subject {
                 Some(counts.into_iter().map(|(key, count)| (key, count.to_string())).collect_map())
             }
             Subject::User(name) => {
-                return node.access.table().users.get(name).map(|it| of_user(it)).unwrap_or_default()
+                return node.access.table().users.get(name).map(|it| of_user(it)).unwrap_or_default();
             }
             // `to_properties` hides the values of secret settings.
             Subject::Settings => Some(properties::parse(&node.settings().stored.to_properties()).collect_map()),

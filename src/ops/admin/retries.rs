@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use crate::actors::broker::delayed;
-use crate::actors::state::{lock, Log, Node, Tables};
+use crate::actors::state::{Log, Node, Tables, lock};
 use crate::broker::delay::WaitingRetries;
 use crate::maps::CollectMap;
-use crate::proto::message::{names, parse, properties, system, BodyCrc, DelayLevels, Parsed};
 use crate::proto::QueueOffset;
+use crate::proto::message::{BodyCrc, DelayLevels, Parsed, names, parse, properties, system};
 use crate::store::{Store, StoreError};
 
 /// The maximum number of bytes that one report reads from the delay levels' queues. The next report continues where it

@@ -7,8 +7,8 @@ use crate::broker::admin::health::Health;
 use crate::broker::admin::statistics::{DayTotals, Statistics};
 use crate::config::broker::BrokerConfig;
 use crate::env::{Millis, Space};
-use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::Store;
 
 /// A master's replication status.

@@ -3,19 +3,19 @@
 
 use std::sync::Arc;
 
-use super::filtered::{subscription_of, Selection};
-use crate::actors::state::{lock, Lane};
+use super::filtered::{Selection, subscription_of};
+use crate::actors::state::{Lane, lock};
 use crate::broker::lite::refuse_lite_group;
 use crate::broker::send_back::failures_of;
 use crate::broker::{BrokerError, QueueKey};
-use crate::env::{pause_point, Point};
+use crate::env::{Point, pause_point};
 use crate::ops::dead_letter::DeadLetterRecord;
 use crate::ops::pop::{self, PopContext};
 use crate::ops::{only_on_master, resets, send_back};
-use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::body::MessageModel;
+use crate::proto::body::misses::{Miss, MissCause};
 use crate::proto::message::receipt::Origin;
-use crate::proto::message::{parse, system, BodyCrc, Parsed, RecordView};
+use crate::proto::message::{BodyCrc, Parsed, RecordView, parse, system};
 use crate::store::{AppendBatch, ConsumeQueue};
 
 const NOT_THE_OLDEST: &str = "it is not the oldest message that the group has yet to finish there";

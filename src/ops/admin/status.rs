@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::runtime::{runtime_info, Copies, Copy, RuntimeFacts};
+use super::runtime::{Copies, Copy, RuntimeFacts, runtime_info};
 use crate::actors::broker::delayed;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::tier::Concern;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
+use crate::broker::BrokerError;
 use crate::broker::admin::digests;
-use crate::broker::admin::health::{skew_text, Health, CLOCK, FLUSH_DISK_TYPE, GRPC_PORT, TIER_BACKUP_AGE, TIER_BYTES};
+use crate::broker::admin::health::{CLOCK, FLUSH_DISK_TYPE, GRPC_PORT, Health, TIER_BACKUP_AGE, TIER_BYTES, skew_text};
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
-use crate::broker::BrokerError;
 use crate::config::retirement;
 use crate::env::{CheckedClock, Doubt, SlowSync};
 use crate::ha::replicas::{SlaveId, SlaveView};

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::actors::state::{lite, Log, Node, Tables};
+use crate::actors::state::{Log, Node, Tables, lite};
+use crate::broker::BrokerError;
 use crate::broker::clients::Clients;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::{TopicTable, TopicView};
-use crate::broker::BrokerError;
+use crate::proto::QueueOffset;
 use crate::proto::body::reports::TopicFigures;
 use crate::proto::body::stats::TopicOffset;
 use crate::proto::body::{GroupList, TopicList, TopicStatsTable};
 use crate::proto::message::names;
-use crate::proto::QueueOffset;
 use crate::store::Store;
 
 use super::progress::{message_queue, stored_at};

@@ -7,19 +7,19 @@
 
 use std::sync::Arc;
 
-use super::{starts_max, Starts};
+use super::{Starts, starts_max};
 use crate::actors::broker::other_starts;
-use crate::actors::state::{store_failure, Lane};
-use crate::broker::groups::start::{merged, RequestedStart, Wish, BEFORE_ALL};
+use crate::actors::state::{Lane, store_failure};
+use crate::broker::groups::start::{BEFORE_ALL, RequestedStart, Wish, merged};
 use crate::broker::offsets::{First, QueueFacts};
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::ops::admin::runtime::earliest_store_time;
 use crate::ops::offsets;
+use crate::proto::QueueOffset;
 use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::message::system::UNSEEDED_GROUP;
-use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
 /// Two masters' times for a group's first subscription are treated as equal if they differ by less than this, because

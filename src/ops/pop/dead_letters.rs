@@ -6,19 +6,19 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::handles::confirm_stale;
 use super::PopContext;
+use super::handles::confirm_stale;
 use crate::actors::address::Stopping;
-use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
+use crate::actors::state::{DeadLetter, Lane, Log, Node, Tables, store_failure};
 use crate::broker::groups::GroupView;
 use crate::broker::pop::{DeadLettering, Handle, Number, Validity};
 use crate::broker::send_back::failures_of;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
-use crate::env::{spawn, Canary};
+use crate::env::{Canary, spawn};
 use crate::ops::dead_letter::DeadLetterRecord;
-use crate::proto::message::receipt::Origin;
-use crate::proto::message::{parse, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
+use crate::proto::message::receipt::Origin;
+use crate::proto::message::{BodyCrc, Parsed, parse};
 use crate::store::lite::LiteReadRequest;
 use crate::store::{Presence, StoreError, Wait};
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use crate::actors::state::{Node, Tables};
 use crate::broker::admin::statistics::Volume;
 use crate::broker::flow::Permit;
-use crate::broker::pop::{Hide, Number, Pick, Terms, Token, HELD_AFTER_LOSS_MS};
+use crate::broker::pop::{HELD_AFTER_LOSS_MS, Hide, Number, Pick, Terms, Token};
 use crate::env::{Canary, Millis};
 use crate::proto::message::encode::change_reconsume_times;
-use crate::proto::message::receipt::{revive_queue_of, Origin, Receipt};
-use crate::proto::message::{record, BodyCrc, RecordView};
+use crate::proto::message::receipt::{Origin, Receipt, revive_queue_of};
+use crate::proto::message::{BodyCrc, RecordView, record};
 
 /// The messages of one queue, in the order of their offsets.
 pub(crate) struct QueueBatch {

@@ -3,12 +3,12 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use super::{in_range, PopContext};
+use super::{PopContext, in_range};
 use crate::actors::broker::role::lease::is_still_master;
-use crate::broker::pop::{Handle, Holder, Token, Validity, INVISIBLE_MS_MAX};
+use crate::broker::pop::{Handle, Holder, INVISIBLE_MS_MAX, Token, Validity};
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Canary;
-use crate::proto::message::receipt::{epoch_of, Receipt};
+use crate::proto::message::receipt::{Receipt, epoch_of};
 use crate::store::epoch::Epochs;
 
 /// How soon the messages of a consumer that terminates become visible.

@@ -19,12 +19,12 @@ use std::sync::Arc;
 pub(crate) use dead_letters::{give_up, skip};
 pub(crate) use delivery::{Delivery, QueueBatch};
 pub(crate) use handles::{
-    ack, change, check_epoch, confirm_stale, handle_of, holder_gone, holder_seen, renew, take_back, Hiding,
-    HIDDEN_AFTER_TERMINATION_MS,
+    HIDDEN_AFTER_TERMINATION_MS, Hiding, ack, change, check_epoch, confirm_stale, handle_of, holder_gone, holder_seen,
+    renew, take_back,
 };
-pub(crate) use receive::{has_messages, peek, receive, ReceiveRequest};
+pub(crate) use receive::{ReceiveRequest, has_messages, peek, receive};
 
-use crate::actors::state::{store_failure, Log, LongPolls, Node, Replication, Tables};
+use crate::actors::state::{Log, LongPolls, Node, Replication, Tables, store_failure};
 use crate::broker::BrokerError;
 use crate::store::{Refusal, StoreError};
 

@@ -4,17 +4,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use futures::future::{select_ok, FutureExt};
+use futures::future::{FutureExt, select_ok};
 
 use super::sources::Source;
-use crate::actors::state::{store_failure, Lane, Log, Node};
-use crate::broker::pop::{Number, Offer, Pick, SPAN_MAX};
-use crate::broker::pull::{check_expression, Chosen};
+use crate::actors::state::{Lane, Log, Node, store_failure};
 use crate::broker::BrokerError;
+use crate::broker::pop::{Number, Offer, Pick, SPAN_MAX};
+use crate::broker::pull::{Chosen, check_expression};
+use crate::proto::QueueOffset;
 use crate::proto::filter::parse_tags;
 use crate::proto::filter::{ExpressionType, Filter};
-use crate::proto::message::{parse, properties, record, BodyCrc, Parsed};
-use crate::proto::QueueOffset;
+use crate::proto::message::{BodyCrc, Parsed, parse, properties, record};
 use crate::store::{EntryForFilter, MessageFilter, Portion, Presence, ReadLimits, StoreError, Wait};
 
 /// A record above this size gets a response of its own, because if it is too large for an SDK, the whole response

@@ -8,15 +8,15 @@ use super::delivery::{Counting, Lease};
 use super::handles::attempt_of;
 use super::read::{Candidate, Found, Reading, Subscription};
 use super::sources::Sources;
-use super::{dead_letters, holder_seen, in_range, retries, wait, Delivery, PopContext, QueueBatch};
+use super::{Delivery, PopContext, QueueBatch, dead_letters, holder_seen, in_range, retries, wait};
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::Lane;
 use crate::broker::clients::RetryLimit;
 use crate::broker::flow::SessionFlow;
-use crate::broker::pop::{Hide, Offer, Terms, BATCH_MAX, INVISIBLE_MS_MAX};
+use crate::broker::pop::{BATCH_MAX, Hide, INVISIBLE_MS_MAX, Offer, Terms};
 use crate::broker::send_back::is_retry_topic_of;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
-use crate::env::{debug_invariant, pause_point, Canary, Millis};
+use crate::env::{Canary, Millis, debug_invariant, pause_point};
 use crate::ops::throttle::{Available, Gate};
 use crate::proto::filter::ExpressionType;
 

@@ -8,20 +8,20 @@ use std::sync::Arc;
 use futures::future::join_all;
 use tokio::sync::oneshot;
 
-use super::sources::Sources;
 use super::PopContext;
-use crate::actors::state::{lock, store_failure, Lane, Log, Node, Tables};
+use super::sources::Sources;
+use crate::actors::state::{Lane, Log, Node, Tables, lock, store_failure};
 use crate::broker::admin::losses::Loss;
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::env::{pause_point, spawn, Canary, Point};
+use crate::env::{Canary, Point, pause_point, spawn};
 use crate::ops::offsets::unconsumed;
+use crate::proto::QueueOffset;
 use crate::proto::body::MessageRequestMode;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
-use crate::proto::message::{encode_record, names, parse, record, BodyCrc, NewRecord, Parsed, RecordView};
-use crate::proto::QueueOffset;
+use crate::proto::message::{BodyCrc, NewRecord, Parsed, RecordView, encode_record, names, parse, record};
 use crate::store::{AppendBatch, ConsumeQueue, Presence, StoreError, Wait};
 
 /// One batch of moved retries stops growing at this many bytes.

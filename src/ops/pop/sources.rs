@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::{retries, PopContext, ReceiveRequest};
-use crate::actors::state::{store_failure, Lane, Node, Tables};
-use crate::broker::groups::start::{RequestedStart, Wish};
+use super::{PopContext, ReceiveRequest, retries};
+use crate::actors::state::{Lane, Node, Tables, store_failure};
 use crate::broker::groups::GroupView;
-use crate::broker::lite::{refuse_lite_group, NEEDS_LITE_CONSUMER};
+use crate::broker::groups::start::{RequestedStart, Wish};
+use crate::broker::lite::{NEEDS_LITE_CONSUMER, refuse_lite_group};
 use crate::broker::offsets::HandOver;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::candidates::Candidates;
 use super::sources::Sources;

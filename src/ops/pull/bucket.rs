@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::{Attempt, Pull, Reader};
-use crate::actors::state::{store_failure, Lane, Log};
-use crate::broker::pull::ReadStatus;
+use crate::actors::state::{Lane, Log, store_failure};
 use crate::broker::BrokerError;
+use crate::broker::pull::ReadStatus;
 use crate::env::Canary;
 use crate::proto::QueueOffset;
 use crate::store::{StoreError, Wait};

@@ -6,8 +6,8 @@ use super::{Attempt, Pull, Reader};
 use crate::actors::state::{Lane, Log};
 use crate::broker::BrokerError;
 use crate::env::Canary;
-use crate::proto::filter::Filter;
 use crate::proto::QueueOffset;
+use crate::proto::filter::Filter;
 use crate::store::Wait;
 
 impl Pull {

@@ -13,10 +13,10 @@ mod wait;
 
 use std::sync::Arc;
 
-pub(crate) use begin::{new_group, Lookups, PullParameters};
+pub(crate) use begin::{Lookups, PullParameters, new_group};
 pub use consumed::ConsumedCache;
 
-use crate::actors::state::{store_failure, Lane, Log, LongPolls, Node, Settings, Tables};
+use crate::actors::state::{Lane, Log, LongPolls, Node, Settings, Tables, store_failure};
 use crate::broker::admin::statistics::GroupCounters;
 use crate::broker::groups::GroupView;
 use crate::broker::offsets::{self, Lead};
@@ -27,8 +27,8 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::ops::group_start::Starts;
 use crate::ops::throttle::Gate;
-use crate::proto::filter::Filter;
 use crate::proto::QueueOffset;
+use crate::proto::filter::Filter;
 use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
 
 /// The parts of a broker that pulls use.
@@ -145,10 +145,10 @@ impl Pull {
             return Ok(self.conclude(reader, read, pull::verdict(&read, false, false)));
         }
         self.is_held = false;
-        if self.group.limit().is_set() {
-            if let Some(attempt) = self.hold(reader, woken)? {
-                return Ok(attempt);
-            }
+        if self.group.limit().is_set()
+            && let Some(attempt) = self.hold(reader, woken)?
+        {
+            return Ok(attempt);
         }
         let wait = if reader.node.env.canary(Canary::ColdPullBlocks) { Wait::ForDevice } else { Wait::Never };
         let read = self.read_store((reader.node, reader.log), wait, records, woken)?;

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use tokio::sync::oneshot;
 
 use super::{Attempt, Pull, Reader};
-use crate::actors::state::{store_failure, Tables};
+use crate::actors::state::{Tables, store_failure};
 use crate::broker::offsets::{Lead, PullStep, Who};
-use crate::broker::{pull, BrokerError};
+use crate::broker::{BrokerError, pull};
 use crate::env::{BuggifySite, Canary};
 use crate::proto::QueueOffset;
 

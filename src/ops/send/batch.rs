@@ -4,19 +4,19 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::{tags_code, Message, ReplyToken, Writer};
-use crate::actors::state::{store_failure, Node, QueueCache, QueueHandles, Settings};
+use super::{Message, ReplyToken, Writer, tags_code};
+use crate::actors::state::{Node, QueueCache, QueueHandles, Settings, store_failure};
+use crate::broker::BrokerError;
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::flow::Permit;
-use crate::broker::send::{check_immunity, RetryFacts, SendPlan, SendRequest, Target};
+use crate::broker::send::{RetryFacts, SendPlan, SendRequest, Target, check_immunity};
 use crate::broker::timer::DueSecond;
 use crate::broker::topics::TopicView;
 use crate::broker::transaction::sender::can_record;
-use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::message::properties::Edit;
-use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
-use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend};
+use crate::proto::message::{NewRecord, RecallHandle, batch, encode_record, names, properties};
+use crate::store::{AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend, key_hashes};
 
 /// Sends that go to the log writer together, and get their responses together.
 pub(super) struct SendBatch<R> {

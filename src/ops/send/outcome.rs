@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::batch::{PendingResponse, SendBatch};
-use super::{note_lost_one_way, ReplyToken};
+use super::{ReplyToken, note_lost_one_way};
 use crate::actors::log_writer::{Appended, Durability};
-use crate::actors::state::{store_failure, Node, Settings};
+use crate::actors::state::{Node, Settings, store_failure};
+use crate::broker::BrokerError;
 use crate::broker::admin::statistics::BatchSizes;
 use crate::broker::timer::DueSecond;
-use crate::broker::BrokerError;
 use crate::env::Canary;
 use crate::proto::message::RecallHandle;
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::deduplication::Repeated;
 use crate::store::AppendResult;
+use crate::store::deduplication::Repeated;
 
 /// A send whose records are in the log.
 pub(crate) struct Sent<'a> {

@@ -3,10 +3,10 @@
 //! This module only encodes and decodes; the store writes the files. Integer keys are quoted, which RocketMQ reads as
 //! well as its own unquoted ones.
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-use super::json::{from_slice, to_vec_pretty, JsonError};
+use super::json::{JsonError, from_slice, to_vec_pretty};
 use super::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
@@ -30,7 +30,7 @@ pub trait ConfigFile: DeserializeOwned + Serialize {
 /// Reads JSON as an editor may have saved it: in UTF-8 with or without a byte order mark, or in UTF-16 with one.
 pub(crate) fn from_file<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
     let utf16 = |bytes: &[u8], high: usize| {
-        let units = bytes.chunks_exact(2).map(|unit| u16::from_be_bytes([unit[high], unit[1 - high]]));
+        let units = bytes.as_chunks::<2>().0.iter().map(|unit| u16::from_be_bytes([unit[high], unit[1 - high]]));
         from_slice(String::from_utf16_lossy(&units.collect::<Vec<_>>()).as_bytes())
     };
     match bytes {

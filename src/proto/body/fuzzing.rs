@@ -3,8 +3,8 @@
 
 use std::fmt::Debug;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::*;
 use crate::proto::filter::SubscriptionData;

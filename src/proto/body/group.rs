@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::json::known_or_default;
 use super::DataVersion;
+use super::json::known_or_default;
 
 /// One consumer group on one broker.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]

@@ -46,7 +46,7 @@ pub use group::{
 };
 pub use ha::{HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo};
 pub use heartbeat::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData, MessageModel, ProducerData};
-pub use json::{from_slice, to_vec, to_vec_pretty, JsonError};
+pub use json::{JsonError, from_slice, to_vec, to_vec_pretty};
 pub use offsets::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, GetConsumerStatusBody, QueryCorrectionOffsetBody,
     ResetOffsetBody, ResetOffsetBodyForC,

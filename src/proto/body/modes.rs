@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::config_files::ConfigFile;
 use super::SetMessageRequestModeRequestBody;
+use super::config_files::ConfigFile;
 
 /// `messageRequestMode.json`, and the response to GET_ALL_MESSAGE_REQUEST_MODE (402).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::queue::MessageQueue;
 use super::DataVersion;
+use super::queue::MessageQueue;
 
 /// Separates topic and group in the keys of an offset table.
 pub const TOPIC_GROUP_SEPARATOR: char = '@';

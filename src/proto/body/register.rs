@@ -12,14 +12,14 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 
+use flate2::Compression;
 use flate2::read::ZlibDecoder;
 use flate2::write::ZlibEncoder;
-use flate2::Compression;
 use serde::{Deserialize, Serialize};
 
-use super::json::{from_slice, to_vec, JsonError};
-use super::topic::{TopicConfig, TopicConfigSerializeWrapper, TopicFilterType};
 use super::DataVersion;
+use super::json::{JsonError, from_slice, to_vec};
+use super::topic::{TopicConfig, TopicConfigSerializeWrapper, TopicFilterType};
 
 /// The most bytes a compressed body may inflate to: 100,000 topics take about a tenth of it.
 pub const INFLATED_MAX: usize = 64 << 20;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::json::known_or_default;
-use super::{permission, DataVersion};
+use super::{DataVersion, permission};
 
 /// The number of queues of a topic whose configuration does not specify one.
 pub const DEFAULT_QUEUES: i32 = 16;
@@ -60,11 +60,7 @@ impl TopicFilterType {
 
     /// Parses RocketMQ's name of a type. An unknown name gives `SingleTag`.
     pub fn of_name(name: &str) -> TopicFilterType {
-        if name == TopicFilterType::MultiTag.name() {
-            TopicFilterType::MultiTag
-        } else {
-            TopicFilterType::SingleTag
-        }
+        if name == TopicFilterType::MultiTag.name() { TopicFilterType::MultiTag } else { TopicFilterType::SingleTag }
     }
 }
 

@@ -11,7 +11,7 @@ pub mod sql;
 mod subscription;
 
 pub use compiled::{Filter, FilterError};
-pub use expression::{parse_tags, TagExpressionError, TagFilter};
+pub use expression::{TagExpressionError, TagFilter, parse_tags};
 pub use module_call::ModuleCall;
 pub use sql::{Sql, SqlError};
 pub use subscription::{ExpressionType, SubscriptionData};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::expression::{parse_tags, TagExpressionError, TagFilter};
+use super::expression::{TagExpressionError, TagFilter, parse_tags};
 use crate::proto::message::hash::java_hash;
 
 /// The language of a filter expression.

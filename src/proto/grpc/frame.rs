@@ -3,7 +3,7 @@
 use bytes::{Buf, Bytes, BytesMut};
 
 use super::Weigh;
-use crate::proto::message::packed::{gunzip_within, UnpackError};
+use crate::proto::message::packed::{UnpackError, gunzip_within};
 
 /// The longest message that a broker reads.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;

@@ -11,7 +11,7 @@ use super::inbound::{self, Limits};
 use super::*;
 use crate::env::{Millis, Secret};
 use crate::proto::message::properties::{CHECK_IMMUNITY_TIME_IN_SECONDS, SHARDING_KEY};
-use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse};
 
 /// All of the checks below.
 pub fn all(bytes: &[u8]) {

@@ -6,7 +6,7 @@ use std::fmt;
 
 use crate::proto::message::receipt::Receipt;
 use crate::proto::message::record::PROPERTIES_MAX;
-use crate::proto::message::{lite, properties, RecordView};
+use crate::proto::message::{RecordView, lite, properties};
 
 /// A receipt handle: `POP_CK`, the message's position in the commit log, and for a lite group the name of its lite topic.
 #[derive(Clone, Debug, PartialEq, Eq)]

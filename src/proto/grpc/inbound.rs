@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::kinds::{encoding, filter_type, message_type};
-use super::{code, FilterExpression, Message, Resource, Status, SystemProperties};
+use super::{FilterExpression, Message, Resource, Status, SystemProperties, code};
 use crate::env::Millis;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::packed::{self, UnpackError};
@@ -78,11 +78,7 @@ pub(crate) fn expression(filter: &Option<FilterExpression>) -> Result<(Expressio
 }
 
 pub(crate) fn lite_topic(name: &str) -> Result<&str, Status> {
-    if lite::is_name(name) {
-        Ok(name)
-    } else {
-        Err(Status::refusal(code::ILLEGAL_LITE_TOPIC, lite::NAME_RULE))
-    }
+    if lite::is_name(name) { Ok(name) } else { Err(Status::refusal(code::ILLEGAL_LITE_TOPIC, lite::NAME_RULE)) }
 }
 
 /// What the broker's settings allow.

@@ -4,7 +4,7 @@
 
 use prost::Message;
 
-use super::{frame, Settings, Status};
+use super::{Settings, Status, frame};
 use crate::proto::message::lite::NAME_BYTES_MAX;
 
 #[derive(Message)]

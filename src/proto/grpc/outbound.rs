@@ -6,11 +6,11 @@ use bytes::Bytes;
 use md5::{Digest as _, Md5};
 
 use super::headers::hex;
-use super::inbound::{is_system_property, BORN_HOST, TRACE_CONTEXT};
+use super::inbound::{BORN_HOST, TRACE_CONTEXT, is_system_property};
 use super::kinds::{digest_type, encoding, message_type};
 use super::{DeadLetterQueue, Digest, Message, Resource, SystemProperties, Time};
 use crate::proto::message::properties::*;
-use crate::proto::message::{ids, names, packed, sys_flag, RecordView};
+use crate::proto::message::{RecordView, ids, names, packed, sys_flag};
 use crate::proto::remoting::Language;
 
 /// The message of a record, without a receipt handle. `topic` is the one that the client named.

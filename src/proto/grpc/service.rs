@@ -1,8 +1,8 @@
 //! The methods of the service, with their requests and responses.
 
+use super::Weigh;
 use super::declare::messages;
 use super::messages::*;
-use super::Weigh;
 
 /// The part of a request's path before the method's name.
 pub const PATH_PREFIX: &str = "/apache.rocketmq.v2.MessagingService/";

@@ -5,7 +5,7 @@
 //! master to slave   | position 8 | size 4 | bytes of the log |     size 0: a heartbeat
 //! ```
 
-use super::{bytes, int, long, unsigned, Decoded, FrameError};
+use super::{Decoded, FrameError, bytes, int, long, unsigned};
 use crate::proto::PhysicalOffset;
 
 /// Length of a slave's report.

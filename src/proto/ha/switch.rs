@@ -7,7 +7,7 @@
 //! master transfer    | 2 4 | size 4 | position 8 | epoch 4 | epoch's start 8 | confirmed 8 | bytes of the log |
 //! ```
 
-use super::{bytes, int, long, unsigned, Decoded, FrameError};
+use super::{Decoded, FrameError, bytes, int, long, unsigned};
 use crate::proto::PhysicalOffset;
 
 /// Length of a slave's handshake.
@@ -160,11 +160,11 @@ impl MasterHandshake {
         }
         let end = PhysicalOffset(unsigned("position", long(from, 8))?);
         let Some(list) = from[MASTER_HANDSHAKE_SIZE..].get(..list) else { return Ok(Decoded::Incomplete) };
-        let epoch = |entry: &[u8]| {
+        let epoch = |entry: &[u8; EPOCH_SIZE]| {
             let start = PhysicalOffset(unsigned("start of an epoch", long(entry, 4))?);
             Ok(Epoch { number: int(entry, 0), start })
         };
-        let epochs = list.chunks_exact(EPOCH_SIZE).map(epoch).collect::<Result<_, _>>()?;
+        let epochs = list.as_chunks::<EPOCH_SIZE>().0.iter().map(epoch).collect::<Result<_, _>>()?;
         Ok(Decoded::Frame(MasterHandshake { end, epochs }, MASTER_HANDSHAKE_SIZE + list.len()))
     }
 }

@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::properties::{self, Edit};
 use super::record::{
-    self, RecordView, BLANK_SIZE, HOST_V4_SIZE, MAGIC_BLANK, MAGIC_V1, MAGIC_V2, OVERHEAD_V1, PHYSICAL_OFFSET_AT,
-    PROPERTIES_MAX, QUEUE_OFFSET_AT, TOPIC_V1_MAX,
+    self, BLANK_SIZE, HOST_V4_SIZE, MAGIC_BLANK, MAGIC_V1, MAGIC_V2, OVERHEAD_V1, PHYSICAL_OFFSET_AT, PROPERTIES_MAX,
+    QUEUE_OFFSET_AT, RecordView, TOPIC_V1_MAX,
 };
 use super::sys_flag;
 use super::view::i32_at;

@@ -3,7 +3,7 @@
 
 use super::properties::{self, Edit};
 use super::record::{self, BodyCrc, Parsed, RecordView};
-use super::{batch, encode_record, patch_offsets, NewRecord};
+use super::{NewRecord, batch, encode_record, patch_offsets};
 
 /// Checks that the bytes parse as a record or a filler, or fail, and that a record survives re-encoding.
 pub fn record(bytes: &[u8]) {

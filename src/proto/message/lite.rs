@@ -4,9 +4,9 @@
 //! *incarnation*. The two numbers have 19 digits, so that the log writer can fill them in place. No client can forge that ending,
 //! because the broker appends to the properties of every send.
 
+use super::RecordView;
 use super::names::LMQ_PREFIX;
 use super::properties::{INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET};
-use super::RecordView;
 
 pub(crate) const NAME_BYTES_MAX: usize = 64;
 /// The error message for an invalid name.
@@ -102,7 +102,7 @@ pub(crate) fn fill(record: &mut [u8], incarnation: u64, offset: u64) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{encode_record, parse, BodyCrc, Edit, NewRecord, Parsed};
+    use super::super::{BodyCrc, Edit, NewRecord, Parsed, encode_record, parse};
     use super::*;
     use crate::env::Millis;
 

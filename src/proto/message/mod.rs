@@ -26,8 +26,8 @@ pub mod trace;
 mod view;
 
 pub use delay_levels::DelayLevels;
-pub use encode::{encode_record, patch_offsets, EncodeError, NewRecord};
+pub use encode::{EncodeError, NewRecord, encode_record, patch_offsets};
 pub use properties::Edit;
 pub use recall_handle::RecallHandle;
-pub use record::{parse, BodyCrc, Parsed, RecordError, RecordView};
+pub use record::{BodyCrc, Parsed, RecordError, RecordView, parse};
 pub use unique_key::UniqueKeys;

@@ -24,8 +24,8 @@
 
 use super::seal::{self, Seal};
 use super::sys_flag;
-use super::view::i32_at;
 pub use super::view::RecordView;
+use super::view::i32_at;
 
 /// Magic of a record with a one-byte topic length: 0xAABBCCDD ^ (1880681586 + 8).
 pub const MAGIC_V1: u32 = 0xDAA3_20A7;

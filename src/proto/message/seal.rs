@@ -16,8 +16,8 @@
 use std::borrow::Cow;
 
 use super::properties::{NAME_END, VALUE_END};
-use super::record::{parse, BodyCrc, Parsed, PROPERTIES_MAX};
-use super::{lite, RecordView};
+use super::record::{BodyCrc, PROPERTIES_MAX, Parsed, parse};
+use super::{RecordView, lite};
 
 /// The bytes that a seal adds to a record.
 pub const SIZE: usize = BLANK.len();
@@ -125,11 +125,7 @@ pub(crate) fn check(view: &RecordView<'_>) -> Seal {
     }
     // The seal names another position. If the CRC fits the record's own position, then only that name is corrupt.
     let expected = property_for(&[before, &position_of(view.bytes), &seal[LINK_AT..PROPERTY_AT], after]);
-    if seal[PROPERTY_AT..] == expected {
-        Seal::Broken
-    } else {
-        Seal::Absent
-    }
+    if seal[PROPERTY_AT..] == expected { Seal::Broken } else { Seal::Absent }
 }
 
 /// Whether the next record belongs to the same batch, so that a log which ends with this one has half a batch.
@@ -206,7 +202,7 @@ fn property_for(parts: &[&[u8]]) -> [u8; PROPERTY_SIZE] {
     let (name, digits) = property.split_at_mut(NAME.len());
     name.copy_from_slice(NAME);
     // The two halves do not depend on each other, so the processor divides them side by side.
-    for (digits, mut half) in digits.chunks_exact_mut(5).zip([crc % 100_000, crc / 100_000]) {
+    for (digits, mut half) in digits.as_chunks_mut::<5>().0.iter_mut().zip([crc % 100_000, crc / 100_000]) {
         for digit in digits {
             *digit = b'0' + (half % 10) as u8;
             half /= 10;

@@ -88,11 +88,7 @@ pub enum TraceKind {
 impl Trace {
     /// A sort key for oldest first. Events without a time sort last.
     pub(crate) fn order(&self) -> i64 {
-        if self.at == 0 {
-            i64::MAX
-        } else {
-            self.at
-        }
+        if self.at == 0 { i64::MAX } else { self.at }
     }
 
     /// Appends the record as Java's clients write it.

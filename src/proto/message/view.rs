@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::record::{
-    body_crc, host_sizes, store_timestamp_at, RecordError, BODY_CRC_AT, BORN_HOST_AT, BORN_TIMESTAMP_AT, FLAG_AT,
-    HOST_V4_SIZE, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_ID_AT, QUEUE_OFFSET_AT, SYS_FLAG_AT,
+    BODY_CRC_AT, BORN_HOST_AT, BORN_TIMESTAMP_AT, FLAG_AT, HOST_V4_SIZE, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_ID_AT,
+    QUEUE_OFFSET_AT, RecordError, SYS_FLAG_AT, body_crc, host_sizes, store_timestamp_at,
 };
 use super::seal;
 use crate::env::Millis;

@@ -9,7 +9,7 @@ use super::frame::Serialization;
 use super::head::FLAG_RESPONSE;
 use super::language::Language;
 use super::version;
-use super::writer::{close_frame, open_frame, ExtWriter, Members, MAX_BINARY_NAME_LEN};
+use super::writer::{ExtWriter, MAX_BINARY_NAME_LEN, Members, close_frame, open_frame};
 
 /// An owned response, as most handlers return it. Handlers on the hot path write a [`ResponseFrame`] instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

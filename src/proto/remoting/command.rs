@@ -2,11 +2,11 @@
 
 use super::ext::{ExtFields, ToExt};
 use super::ext_list::ExtList;
-use super::frame::{RawFrame, Serialization, MAX_FRAME_LEN};
-use super::head::{Head, HeadError, FLAG_ONEWAY, FLAG_RESPONSE};
+use super::frame::{MAX_FRAME_LEN, RawFrame, Serialization};
+use super::head::{FLAG_ONEWAY, FLAG_RESPONSE, Head, HeadError};
 use super::language::Language;
 use super::version;
-use super::writer::{close_frame, open_frame, Members, MAX_BINARY_NAME_LEN};
+use super::writer::{MAX_BINARY_NAME_LEN, Members, close_frame, open_frame};
 
 /// Initial capacity for ext fields (their count, and bytes of text): enough for a send.
 const FIELDS_USUAL: usize = 16;
@@ -131,10 +131,10 @@ impl Command {
 
     /// As [`Command::encode`], with this body instead.
     pub fn encode_with(&self, body: &[u8], serialization: Serialization, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-        if serialization == Serialization::RocketMq {
-            if let Some((name, _)) = self.ext.iter().find(|(name, _)| name.len() > MAX_BINARY_NAME_LEN) {
-                return Err(EncodeError::NameTooLong(name.len()));
-            }
+        if serialization == Serialization::RocketMq
+            && let Some((name, _)) = self.ext.iter().find(|(name, _)| name.len() > MAX_BINARY_NAME_LEN)
+        {
+            return Err(EncodeError::NameTooLong(name.len()));
         }
         // Without this reservation, a new buffer is reallocated six times.
         out.reserve(USUAL_HEADER_LEN + body.len());

@@ -78,11 +78,7 @@ impl<'a> ExtFields<'a> {
 
     /// All fields as they came, repeated names and nulls included.
     pub fn as_slice(&self) -> &[ExtField<'a>] {
-        if self.spilled.is_empty() {
-            &self.inline[..self.count]
-        } else {
-            &self.spilled
-        }
+        if self.spilled.is_empty() { &self.inline[..self.count] } else { &self.spilled }
     }
 
     /// All fields as they came, repeated names and nulls included. A caller that collects them must keep the last of a

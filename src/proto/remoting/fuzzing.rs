@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use super::requests::{self, SendHeader, SendNames};
-use super::{frame, Command, ExtFields, Head, RawFrame, Serialization, ToExt};
+use super::{Command, ExtFields, Head, RawFrame, Serialization, ToExt, frame};
 
 /// Checks that frames stay within the input, and that each header parses or fails without a panic.
 pub fn frames(bytes: &[u8]) {

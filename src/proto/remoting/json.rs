@@ -3,7 +3,7 @@
 use super::ext::ExtFields;
 use super::head::{Head, HeadError};
 use super::language::Language;
-use super::text::{separator, Text};
+use super::text::{Text, separator};
 use crate::proto::words;
 
 /// The nesting limit for objects and arrays. The protocol uses two levels, but unknown members may have more.
@@ -177,7 +177,7 @@ impl<'a> Scanner<'a> {
         let mut escapes = 0;
         loop {
             let unclosed = HeadError::NotJson { at: self.len, expected: "a closing quote" };
-            end += words::position(&bytes[end..], [b'"', b'\\']).ok_or(unclosed)?;
+            end += words::position(&bytes[end..], *b"\"\\").ok_or(unclosed)?;
             if bytes[end] == b'"' {
                 return Ok(Text::json(self.up_to_quote(end), escapes));
             }
@@ -251,11 +251,7 @@ impl<'a> Scanner<'a> {
 
     #[inline(always)]
     fn expect(&mut self, token: u8, what: &'static str) -> Result<(), HeadError> {
-        if self.token(token) {
-            Ok(())
-        } else {
-            Err(self.expected(what))
-        }
+        if self.token(token) { Ok(()) } else { Err(self.expected(what)) }
     }
 
     /// Consumes `token` if it comes next, after any whitespace. No client sends whitespace, so the direct match is
@@ -308,7 +304,7 @@ fn escape_len(bytes: &[u8]) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{version, Serialization};
+    use super::super::{Serialization, version};
     use super::*;
 
     fn parse(header: &[u8]) -> Result<Head<'_>, HeadError> {

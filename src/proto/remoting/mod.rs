@@ -22,15 +22,15 @@ mod text;
 pub mod version;
 mod writer;
 
-pub use answer::{encode_response, Response, ResponseFrame};
+pub use answer::{Response, ResponseFrame, encode_response};
 pub(crate) use binary::with_lossy_values;
 pub use codes::{own_request, request, response};
 pub use command::{Command, EncodeError};
 pub(crate) use ext::beginning;
-pub use ext::{ExtField, ExtFields, ExtSink, FieldError, ToExt, MAX_EXT_FIELDS};
+pub use ext::{ExtField, ExtFields, ExtSink, FieldError, MAX_EXT_FIELDS, ToExt};
 pub use ext_list::ExtList;
 pub use frame::{FrameError, RawFrame, Serialization};
-pub use head::{Head, HeadError, FLAG_ONEWAY, FLAG_RESPONSE};
+pub use head::{FLAG_ONEWAY, FLAG_RESPONSE, Head, HeadError};
 pub use language::Language;
 pub(crate) use reason::Reason;
 pub use text::Text;

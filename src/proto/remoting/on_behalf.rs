@@ -4,7 +4,7 @@
 
 use std::net::SocketAddr;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use ring::hmac;
 
 use super::signature::ACCESS_KEY;

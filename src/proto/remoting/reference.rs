@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::Value;
 
-use super::{frame, fuzzing, Command, Head, Language, RawFrame, Serialization};
+use super::{Command, Head, Language, RawFrame, Serialization, frame, fuzzing};
 
 /// A parsed header in owned form, for comparing the two parsers.
 #[derive(Debug, PartialEq)]

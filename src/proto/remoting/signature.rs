@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::cell::RefCell;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use hmac::Mac;
 use smallvec::SmallVec;
 
-use super::{version, Command, ExtFields, Text};
+use super::{Command, ExtFields, Text, version};
 use crate::env::{Credentials, Secret};
 
 pub(crate) const ACCESS_KEY: &str = "AccessKey";
@@ -101,7 +101,7 @@ fn mac<'a>(
 ) -> impl Mac {
     // Java adds the zone fields after signing.
     let is_signed = |name: &str| !matches!(name, SIGNATURE | "__ZONE_NAME" | "__ZONE_MODE") && unsigned != Some(name);
-    let mut fields: SmallVec<[_; 20]> = fields.filter(|(name, _)| is_signed(name)).collect();
+    let mut fields: SmallVec<_, 20> = fields.filter(|(name, _)| is_signed(name)).collect();
     // Stable, so that the last of a repeated name stays last: that is the one a handler reads.
     fields.sort_by(|(left, _), (right, _)| left.bytes().cmp(right.bytes()));
     let mut mac = secret.mac();
@@ -122,7 +122,7 @@ fn mac<'a>(
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::{frame, Head, Serialization};
+    use super::super::{Head, Serialization, frame};
     use super::*;
 
     fn is_by(bytes: &[u8], secret: &str) -> bool {

@@ -27,11 +27,7 @@ impl<'a> Text<'a> {
     /// The text, borrowed from the header unless it holds escapes.
     #[inline(always)]
     pub fn str(self) -> Cow<'a, str> {
-        if self.escapes == 0 {
-            Cow::Borrowed(self.raw)
-        } else {
-            Cow::Owned(unescaped(self.raw))
-        }
+        if self.escapes == 0 { Cow::Borrowed(self.raw) } else { Cow::Owned(unescaped(self.raw)) }
     }
 
     /// Calls `inspect` with the unescaped text. Faster than [`Text::str`], whose result goes through memory.
@@ -92,7 +88,7 @@ fn unescaped(raw: &str) -> String {
 }
 
 fn push_unescaped(out: &mut String, mut raw: &str) {
-    while let Some(at) = words::position(raw.as_bytes(), [b'\\']) {
+    while let Some(at) = words::position(raw.as_bytes(), *b"\\") {
         let (before, escape) = raw.split_at(at);
         out.push_str(before);
         let (character, used) = separator(escape.as_bytes()).map_or_else(|| unescape(escape), |found| (found, 6));

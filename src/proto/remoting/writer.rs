@@ -1,7 +1,7 @@
 //! Encodes remoting headers directly into the output buffer.
 
 use super::ext::ExtSink;
-use super::frame::{Serialization, MAX_FRAME_LEN};
+use super::frame::{MAX_FRAME_LEN, Serialization};
 use super::language::Language;
 use crate::proto::words;
 
@@ -197,7 +197,7 @@ fn push_escaped(out: &mut Vec<u8>, text: &str) {
 
 #[inline(always)]
 fn first_to_escape(bytes: &[u8]) -> Option<usize> {
-    words::position_or_below(bytes, [b'"', b'\\'], b' ')
+    words::position_or_below(bytes, *b"\"\\", b' ')
 }
 
 fn push_escape(out: &mut Vec<u8>, byte: u8) {

@@ -12,10 +12,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 
-use crate::env::{offload, Disk, FileLock};
-use crate::ha::standby::known::{KnownCluster, FORMAT};
+use crate::env::{Disk, FileLock, offload};
+use crate::ha::standby::known::{FORMAT, KnownCluster};
 use crate::store::config_file::sync_names;
 use crate::store::{parked, paths, private_file};
 

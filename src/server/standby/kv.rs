@@ -5,18 +5,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, ensure, Result};
+use anyhow::{Result, anyhow, ensure};
 use futures::future::join_all;
 
-use super::links::{Links, LIMIT};
+use super::links::{LIMIT, Links};
 use crate::env::Env;
 use crate::nameserver::KvConfig;
 use crate::net::{Remote, RemoteLimits};
-use crate::proto::body::{from_slice, KvTable, KV_DIGESTS};
+use crate::proto::body::{KV_DIGESTS, KvTable, from_slice};
 use crate::proto::message::system::OWN_KV_PREFIX;
 use crate::proto::remoting::requests::GetKvListByNamespace;
-use crate::proto::remoting::{request, response, Command};
-use crate::store::{private_file, Trouble};
+use crate::proto::remoting::{Command, request, response};
+use crate::store::{Trouble, private_file};
 
 const COPY_EVERY: Duration = Duration::from_secs(1);
 

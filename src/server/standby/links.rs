@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use crate::actors::state::lock;
-use crate::env::{spawn, Env, Millis};
+use crate::env::{Env, Millis, spawn};
 use crate::net::{Remote, RemoteLimits};
 use crate::proto::controller::Group;
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 use crate::proto::standby::{CopyReport, StandbyAnswer, StandbyHeartbeat, StandbyLag, StandbyStatus};
 
 const PAUSE: Duration = Duration::from_millis(250);

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use self::copy::{Copy, Site};
 use self::folder::Folder;
@@ -24,9 +24,9 @@ use crate::actors::security::{self, Security};
 use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{spawn, Env, FileLock, Millis};
+use crate::env::{Env, FileLock, Millis, spawn};
 use crate::ha::standby::known::{KnownCluster, Misfit};
-use crate::proto::standby::{check_name, STANDBY_IDS_FROM};
+use crate::proto::standby::{STANDBY_IDS_FROM, check_name};
 use crate::store::Trouble;
 
 /// How often [`Standby::step`] is to be called.
@@ -205,10 +205,14 @@ impl Standby {
         let advice = format!("keep {} under another name, and start the standby again", folder.root().display());
         StandbyFailure::Refused(match misfit {
             Misfit::OtherCluster => {
-                format!("this folder has the copy of another cluster: check --peers and --data. To copy this cluster, {advice}")
+                format!(
+                    "this folder has the copy of another cluster: check --peers and --data. To copy this cluster, {advice}"
+                )
             }
             Misfit::Recovered => {
-                format!("this copy is from before the recovery of its cluster, and may have messages that the cluster lacks: {advice}")
+                format!(
+                    "this copy is from before the recovery of its cluster, and may have messages that the cluster lacks: {advice}"
+                )
             }
             Misfit::FoundedAnew(name) => format!(
                 "the cluster has a new replica group {name}, and this is the copy of the former one: move {} away, and start \

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use super::folder::{file_name, move_entries, move_path, Folder};
+use super::folder::{Folder, file_name, move_entries, move_path};
 use crate::config::group_layout::{self, GROUPS_MAX};
 use crate::controller::Groups;
 use crate::env::{Env, FileLock};

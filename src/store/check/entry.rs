@@ -1,6 +1,6 @@
 //! Decodes the entries of simple and batch consume queues, and computes the entry that a record should have.
 
-use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, RecordView};
+use crate::proto::message::{DelayLevels, RecordView, hash, properties, sys_flag, system};
 
 /// Bytes of a consume-queue entry: physical offset 8, size 4, tags code 8.
 pub(super) const SIMPLE_SIZE: u64 = 20;

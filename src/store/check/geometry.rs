@@ -4,7 +4,7 @@
 use std::io;
 
 use crate::env::File;
-use crate::store::index::{IndexEntry, IndexGeometry, IndexHeader, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE};
+use crate::store::index::{ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, SLOT_SIZE};
 
 /// Bytes read at once; a multiple of the size of an entry.
 const WINDOW: usize = 3200 * ENTRY_SIZE;
@@ -69,7 +69,7 @@ fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<O
     let mut at = HEADER_SIZE as u64 + (len - HEADER_SIZE as u64) % ENTRY_SIZE as u64;
     while at < len {
         let read = file.read_at(at, &mut window)?;
-        for (place, chunk) in window[..read].chunks_exact(ENTRY_SIZE).enumerate() {
+        for (place, chunk) in window[..read].as_chunks::<ENTRY_SIZE>().0.iter().enumerate() {
             let position = at + (place * ENTRY_SIZE) as u64;
             let Some(slots) = position.checked_sub((HEADER_SIZE + ENTRY_SIZE) as u64) else { continue };
             let Some(geometry) = with_slots(len, slots / SLOT_SIZE as u64) else { continue };

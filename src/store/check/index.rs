@@ -7,10 +7,10 @@ use std::sync::Arc;
 use super::log::LogReader;
 use super::report::{CheckReport, Severity};
 use crate::env::{Disk, File, Millis, OpenMode};
-use crate::proto::message::properties;
 use crate::proto::PhysicalOffset;
+use crate::proto::message::properties;
 use crate::store::index::{
-    key_hash, IndexEntry, IndexGeometry, IndexHeader, IndexRecord, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE,
+    ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, IndexRecord, SLOT_SIZE, key_hash,
 };
 
 /// Bytes read at once.
@@ -82,12 +82,10 @@ fn check_file(
     let entries_len = u64::from(header.index_count - 1) * ENTRY_SIZE as u64;
     let window = WINDOW - WINDOW % ENTRY_SIZE as u64;
     read_windows(file, entries_at, entries_len, window, |at, bytes| {
-        for (place, raw) in bytes.chunks_exact(ENTRY_SIZE).enumerate() {
+        for (place, raw) in bytes.as_chunks::<ENTRY_SIZE>().0.iter().enumerate() {
             let at = at + (place * ENTRY_SIZE) as u64;
             let number = ((at - geometry.entry_at(0)) / ENTRY_SIZE as u64) as u32;
-            let mut bytes = [0; ENTRY_SIZE];
-            bytes.copy_from_slice(raw);
-            let entry = IndexEntry::decode(&bytes);
+            let entry = IndexEntry::decode(raw);
             let slot = &mut newest[geometry.slot_of(entry.key_hash) as usize];
             if entry.previous != *slot as i32 {
                 let what = format!("entry {number} follows {} in its chain, not {}", *slot, entry.previous);
@@ -182,9 +180,9 @@ fn check_slots(
 ) -> io::Result<()> {
     let mut expected = newest.iter();
     read_windows(file, geometry.slot_at(0), newest.len() as u64 * SLOT_SIZE as u64, WINDOW, |at, bytes| {
-        for (place, raw) in bytes.chunks_exact(SLOT_SIZE).enumerate() {
+        for (place, raw) in bytes.as_chunks::<SLOT_SIZE>().0.iter().enumerate() {
             let expected = expected.next().copied().unwrap_or_default();
-            let found = u32::from_be_bytes([raw[0], raw[1], raw[2], raw[3]]);
+            let found = u32::from_be_bytes(*raw);
             if found != expected {
                 let at = at + (place * SLOT_SIZE) as u64;
                 report.corruption_if_closed(

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use super::report::{CheckReport, Severity};
 use crate::env::{Disk, File, OpenMode};
-use crate::proto::message::record::{parse, BodyCrc, Parsed, RecordError, RecordView, BLANK_SIZE};
-use crate::proto::message::seal::{self, Seal};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::{BLANK_SIZE, BodyCrc, Parsed, RecordError, RecordView, parse};
+use crate::proto::message::seal::{self, Seal};
 
 /// Bytes read at once.
 const WINDOW: usize = 256 * 1024;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use self::log::LogReader;
 use self::queues::QueueChecker;
 pub use self::report::{CheckReport, Finding, Severity};
-use super::checkpoint::{Checkpoint, CHECKPOINT_LEN};
+use super::checkpoint::{CHECKPOINT_LEN, Checkpoint};
 use super::epoch::EpochFile;
 use super::index::IndexGeometry;
 use crate::env::{DirEntry, Disk};

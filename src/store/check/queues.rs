@@ -11,12 +11,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::entry::{decode_ext, BatchPart, Entry, BATCH_SIZE, EXT_HEAD_SIZE, SIMPLE_SIZE};
+use super::entry::{BATCH_SIZE, BatchPart, EXT_HEAD_SIZE, Entry, SIMPLE_SIZE, decode_ext};
 use super::family::{Family, Windows};
 use super::report::{CheckReport, Severity};
 use crate::env::Disk;
-use crate::proto::message::{names, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{DelayLevels, RecordView, names, properties, sys_flag, system};
 use crate::store::deleted_topics::Ends;
 use crate::store::trash::is_trash;
 

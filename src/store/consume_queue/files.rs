@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::stream::{FuturesUnordered, StreamExt};
 
-use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
+use super::{CQ_UNIT_SIZE, ConsumeQueue, EntryBlock, QueueEntry};
 use crate::env::{BoxFuture, Canaries, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
 use crate::store::cold::Wait;
-use crate::store::error::{at_path, is_out_of_descriptors, Unreadable};
+use crate::store::error::{Unreadable, at_path, is_out_of_descriptors};
 use crate::store::paths;
 use crate::store::rewrite::rewrite;
 

@@ -23,8 +23,8 @@ use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-pub use entry::{QueueEntry, CQ_UNIT_SIZE};
-pub(crate) use files::{check_file_sizes, QueueFiles};
+pub use entry::{CQ_UNIT_SIZE, QueueEntry};
+pub(crate) use files::{QueueFiles, check_file_sizes};
 use tail::Tail;
 use waiters::Waiters;
 pub use waiters::{Waiter, WaiterId};

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{ConsumeQueue, QueueEntry, QueueExtent, QueueFiles, CQ_UNIT_SIZE};
+use super::{CQ_UNIT_SIZE, ConsumeQueue, QueueEntry, QueueExtent, QueueFiles};
 use crate::env::invariant;
 
 /// Entries `first..next` in their stored form; those below `written` are in the files too.

@@ -3,7 +3,7 @@
 use std::sync::PoisonError;
 
 use crate::proto::QueueOffset;
-use crate::sync::{fence, AtomicU32, Mutex, MutexGuard, Ordering};
+use crate::sync::{AtomicU32, Mutex, MutexGuard, Ordering, fence};
 
 /// A long poll's callback, called once with the queue's new maximum. It runs in the log writer, so it should only send
 /// a notification.

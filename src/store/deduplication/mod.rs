@@ -16,10 +16,10 @@ use std::sync::Arc;
 
 use super::batch::{AppendItem, Stored};
 use super::consume_queue::ConsumeQueue;
-use crate::env::{debug_invariant, Millis};
+use crate::env::{Millis, debug_invariant};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-pub use rebuild::{rebuild, Windows};
+pub use rebuild::{Windows, rebuild};
 
 /// The longest window: a week, in ms.
 pub const WINDOW_MS_MAX: i64 = 7 * 24 * 3_600_000;

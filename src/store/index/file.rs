@@ -7,10 +7,10 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 
 use super::layout::{
-    i32_at, IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, ENTRY_PREVIOUS_AT, ENTRY_SIZE, HEADER_SIZE,
-    SLOT_SIZE,
+    ENTRY_PREVIOUS_AT, ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, SLOT_SIZE,
+    i32_at,
 };
-use super::merge::{valid_number, Merge, Progress};
+use super::merge::{Merge, Progress, valid_number};
 use crate::env::{File, Millis};
 use crate::proto::PhysicalOffset;
 
@@ -161,11 +161,9 @@ impl IndexFile {
     /// Visits the entries with `key_hash` that are not yet in the file, newest first.
     pub(super) fn visit_waiting(&self, key_hash: u32, mut visit: impl FnMut(u32, &IndexEntry)) {
         let first = self.first_waiting();
-        for (place, bytes) in self.waiting.chunks_exact(ENTRY_SIZE).enumerate().rev() {
+        for (place, bytes) in self.waiting.as_chunks::<ENTRY_SIZE>().0.iter().enumerate().rev() {
             if i32_at(bytes, 0) as u32 == key_hash {
-                let mut raw = [0; ENTRY_SIZE];
-                raw.copy_from_slice(bytes);
-                visit(first + place as u32, &IndexEntry::decode(&raw));
+                visit(first + place as u32, &IndexEntry::decode(bytes));
             }
         }
     }
@@ -195,11 +193,7 @@ impl IndexFile {
             let newest = self.newest_written(key_hash)?;
             walk_chain(&*self.file, self.geometry, newest, |_, entry| {
                 found |= entry.key_hash == key_hash && entry.phy_offset == phy_offset.0 as i64;
-                if found {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
+                if found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             })?;
         }
         Ok(found)

@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use smallvec::SmallVec;
 
 use crate::env::Millis;
-use crate::proto::message::{hash, properties, sys_flag, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{RecordView, hash, properties, sys_flag};
 
 /// What the index needs to know of a record.
 #[derive(Clone, Copy, Debug)]
@@ -61,16 +61,12 @@ impl<'a> IndexRecord<'a> {
 
     /// Hashes of the keys in order, each once (a message with the same key twice is found once).
     pub(super) fn key_hashes(&self) -> KeyHashes {
-        if self.rolled_back {
-            KeyHashes::new()
-        } else {
-            key_hashes(self.topic, self.unique_key, self.keys)
-        }
+        if self.rolled_back { KeyHashes::new() } else { key_hashes(self.topic, self.unique_key, self.keys) }
     }
 }
 
 /// Hashes of the keys of a message, each once.
-pub type KeyHashes = SmallVec<[u32; 4]>;
+pub type KeyHashes = SmallVec<u32, 4>;
 
 /// The hashes that the index stores for a message in `topic` with these values of UNIQ_KEY and KEYS.
 #[inline]
@@ -124,7 +120,7 @@ fn remove_repeats(hashes: &mut KeyHashes) {
     if hashes.len() > FEW {
         // The properties have room for 16,000 keys: comparing all pairs would let one message stall the index.
         let mut seen = HashSet::with_capacity(hashes.len());
-        hashes.retain(|hash: &mut u32| seen.insert(*hash));
+        hashes.retain(|hash| seen.insert(*hash));
         return;
     }
     let mut kept = 0;

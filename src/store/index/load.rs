@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::file::{read_header, IndexFile, IndexFileError};
+use super::file::{IndexFile, IndexFileError, read_header};
 use super::layout::IndexHeader;
 use super::names::is_index_name;
 use super::service::{CurrentFile, FinishedFile, IndexError, IndexOptions, IndexService, State};

@@ -8,7 +8,7 @@
 use std::io;
 use std::ops::Range;
 
-use super::layout::{i32_at, IndexGeometry, IndexHeader, ENTRY_PREVIOUS_AT, ENTRY_SIZE, SLOT_SIZE};
+use super::layout::{ENTRY_PREVIOUS_AT, ENTRY_SIZE, IndexGeometry, IndexHeader, SLOT_SIZE, i32_at};
 use crate::env::File;
 
 /// Slots further apart than this are read and written on their own.

@@ -21,8 +21,8 @@ mod service;
 
 pub(crate) use feed::HashedRecord;
 pub use file::{IndexFile, IndexFileError, IndexFull};
-pub use keys::{key_hash, key_hashes, IndexRecord, KeyHasher, KeyHashes};
-pub use layout::{IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE};
+pub use keys::{IndexRecord, KeyHasher, KeyHashes, key_hash, key_hashes};
+pub use layout::{ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, SLOT_SIZE};
 pub use load::IndexLoadReport;
 pub use merge::Progress;
 pub use query::{KeyAnswer, KeyQuery, QUERY_RECORDS_MAX};

@@ -90,11 +90,7 @@ impl Search<'_> {
     }
 
     fn done(&self) -> ControlFlow<()> {
-        if self.found.len() < self.max {
-            ControlFlow::Continue(())
-        } else {
-            ControlFlow::Break(())
-        }
+        if self.found.len() < self.max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures::future::BoxFuture;
 
 use super::feed::{Feed, HashedRecord};
-use super::file::{newest_entry, walk_chain, IndexFile};
+use super::file::{IndexFile, newest_entry, walk_chain};
 use super::keys::IndexRecord;
 use super::layout::{IndexGeometry, IndexHeader};
 use super::merge::Progress;
@@ -377,10 +377,10 @@ impl IndexService {
     /// Looks for an entry in the two newest files: a record's keys may be split between them.
     fn contains(&self, state: &State, key_hash: u32, phy_offset: PhysicalOffset) -> Result<bool, IndexError> {
         let failed = |error| self.failed("read", error);
-        if let Some(current) = &state.current {
-            if current.file.contains(key_hash, phy_offset).map_err(failed)? {
-                return Ok(true);
-            }
+        if let Some(current) = &state.current
+            && current.file.contains(key_hash, phy_offset).map_err(failed)?
+        {
+            return Ok(true);
         }
         let Some(last) = state.finished.last() else { return Ok(false) };
         let path = self.options.directory.join(&last.name);
@@ -390,11 +390,7 @@ impl IndexService {
             let newest = newest_entry(&*file, self.options.geometry, &last.header, key_hash)?;
             walk_chain(&*file, self.options.geometry, newest, |_, entry| {
                 found |= entry.key_hash == key_hash && entry.phy_offset == phy_offset.0 as i64;
-                if found {
-                    std::ops::ControlFlow::Break(())
-                } else {
-                    std::ops::ControlFlow::Continue(())
-                }
+                if found { std::ops::ControlFlow::Break(()) } else { std::ops::ControlFlow::Continue(()) }
             })
         };
         scan().map_err(failed)?;

@@ -3,15 +3,15 @@
 use std::io;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::table_file::{self, Part};
-use crate::env::{offload, Canary, Disk};
-use crate::proto::message::{lite, BodyCrc, RecordView};
+use crate::env::{Canary, Disk, offload};
+use crate::proto::message::{BodyCrc, RecordView, lite};
 use crate::store::deleted_topics::Ends;
 use crate::store::recovery::Scanner;
-use crate::store::{paths, Store};
+use crate::store::{Store, paths};
 
 /// Durably removes the saved table of lite topics, so that the next load rebuilds their index from the whole log.
 pub(in crate::store) async fn forget_table(disk: &dyn Disk, root: &Path) -> io::Result<()> {

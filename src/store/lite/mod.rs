@@ -28,7 +28,7 @@ use super::handle::Store;
 use crate::maps::NameMap;
 use crate::proto::message::lite::{self, LitePlace};
 use crate::proto::message::system::LITE_ENDS_TOPIC;
-use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
+use crate::proto::message::{BodyCrc, Parsed, RecordView, parse};
 
 /// The most lite topics or index entries that are handled under one acquisition of the table's lock.
 pub(crate) const PIECE: usize = 1024;

@@ -6,9 +6,9 @@ use std::io;
 use super::run::{Entry, Run};
 use super::table::Table;
 use crate::env::Canary;
-use crate::proto::message::{lite, parse, BodyCrc, Parsed};
 use crate::proto::PhysicalOffset;
-use crate::store::error::{is_out_of_descriptors, StoreError};
+use crate::proto::message::{BodyCrc, Parsed, lite, parse};
+use crate::store::error::{StoreError, is_out_of_descriptors};
 use crate::store::{Store, Wait};
 
 /// A request to read a range of offsets from a lite topic. It names the topic by its incarnation id, which changes when

@@ -4,14 +4,14 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::PIECE;
 use super::run::{Entry, Run};
 use super::table::Tail;
 use super::table_file::{self, Part};
-use super::PIECE;
 use crate::env::Disk;
 use crate::proto::message::lite;
 use crate::store::error::StoreError;
-use crate::store::{paths, Store};
+use crate::store::{Store, paths};
 
 impl Store {
     /// Removes expired files of the lite index, rebuilds corrupt ones, and writes new ones. Call it soon after sends,

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::run::{Entry, Run};
 use super::Ends;
+use super::run::{Entry, Run};
 use crate::env::Millis;
 use crate::maps::{NameMap, PackedMap};
-use crate::proto::message::lite::LitePlace;
 use crate::proto::message::RecordView;
+use crate::proto::message::lite::LitePlace;
 
 /// Sends to lite topics are rejected once enough entries for this many full index files wait to be written.
 const CLOSED_MAX: usize = 2;
@@ -419,7 +419,7 @@ impl Incarnation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+    use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse};
 
     /// The writer can store a message between the scan for idle lite topics and the record that ends them.
     #[test]

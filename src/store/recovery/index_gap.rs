@@ -3,8 +3,8 @@
 use std::io;
 
 use super::scan::Scanner;
-use crate::proto::message::record::BodyCrc;
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::BodyCrc;
 use crate::store::commit_log::Segments;
 use crate::store::dispatcher::with_index_record;
 

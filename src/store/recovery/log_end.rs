@@ -8,9 +8,9 @@ use super::report::Repair;
 use super::scan::{Bad, Scanner, Stop};
 use super::{LogOwner, Recovery};
 use crate::env::{Canary, Millis};
+use crate::proto::PhysicalOffset;
 use crate::proto::message::record::{self, BodyCrc, RecordView};
 use crate::proto::message::seal;
-use crate::proto::PhysicalOffset;
 use crate::store::derive;
 
 /// The log's end, and what recovery's scan found on the way there.
@@ -189,10 +189,11 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
     let is_written = !matches!(bad, Bad::Unwritten);
     // Only a master keeps the records that follow a zeroed range. A slave truncates there and replicates the rest
     // again, since a log with a hole would look complete in an election.
-    if !is_written && recovery.owner == LogOwner::Master {
-        if let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)? {
-            return Ok(Some(next));
-        }
+    if !is_written
+        && recovery.owner == LogOwner::Master
+        && let Some(next) = confirmed_behind_zeros(recovery, &mut scanner, at)?
+    {
+        return Ok(Some(next));
     }
     // The invalid record was once fsynced, and so is corrupt rather than torn, in three cases: the exit was clean, the
     // record lies below the checkpoint's confirmed position, or the next valid record is older than the checkpoint's

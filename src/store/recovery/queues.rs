@@ -12,7 +12,7 @@ use std::sync::Arc;
 use super::plan::Exit;
 use super::report::{QueueName, Repair};
 use crate::proto::message::record::OVERHEAD_V1;
-use crate::store::consume_queue::{ConsumeQueue, QueueEntry, QueueExtent, QueueFiles, CQ_UNIT_SIZE};
+use crate::store::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue, QueueEntry, QueueExtent, QueueFiles};
 use crate::store::error::is_out_of_space;
 
 /// Entries are compared and written in pieces of this many.
@@ -109,10 +109,9 @@ impl QueueReplay {
         // Retention may have deleted files since the table was saved.
         if let Some(first) =
             self.bases.first().map(|base| base / UNIT).filter(|first| (extent.min + 1..extent.next).contains(first))
+            && self.on_disk(files, first)?.is_some_and(|entry| !entry.is_filler() && entry.end().0 <= log.start)
         {
-            if self.on_disk(files, first)?.is_some_and(|entry| !entry.is_filler() && entry.end().0 <= log.start) {
-                extent.min = first;
-            }
+            extent.min = first;
         }
         self.extent = extent;
         self.was = extent.next;

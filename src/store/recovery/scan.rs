@@ -4,7 +4,7 @@
 use std::io;
 
 use crate::proto::message::parse;
-use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1, PHYSICAL_OFFSET_AT};
+use crate::proto::message::record::{BodyCrc, OVERHEAD_V1, PHYSICAL_OFFSET_AT, Parsed, RecordError, RecordView};
 use crate::proto::message::seal::{self, Seal};
 use crate::store::commit_log::Segments;
 use crate::store::error::Unreadable;

@@ -7,8 +7,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde::de::IgnoredAny;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use crate::env::{DirEntry, Disk, Millis, OpenMode};
 use crate::proto::body::config_files::from_file;
@@ -25,22 +25,18 @@ const EMPTY_WAL_LEN_MAX: u64 = 32;
 /// The most bytes of `topicQueueMapping.json`.
 const MAPPING_LEN_MAX: u64 = 256 << 20;
 
-const DLEDGER: &str =
-    "keep this broker on Apache RocketMQ; start metaq on a new directory under another brokerName, move the producers \
+const DLEDGER: &str = "keep this broker on Apache RocketMQ; start metaq on a new directory under another brokerName, move the producers \
      to it, and let the consumers finish here";
-const TABLES: &str =
-    "let a metaq slave copy this broker and promote it (docs/migrate.md); if the JSON files in `config` are up to \
+const TABLES: &str = "let a metaq slave copy this broker and promote it (docs/migrate.md); if the JSON files in `config` are up to \
      date (`mqadmin rocksDBConfigToJson`), move the RocksDB directories out of `config`";
 const QUEUES: &str = "move the RocksDB files out of the store: metaq builds the queues from the commit log; a queue \
                       that only RocksDB has and whose messages have all expired starts again at offset 0";
 const TIMERS: &str = "let Apache RocketMQ deliver its timed messages and decide its transactions, and wait until they \
                       have expired from the log; or move `rocksdbstore` out of the store: timed messages may then be \
                       delivered again, and its open transactions are never committed";
-const POP: &str =
-    "run `mqadmin exportPopRecord` on Apache RocketMQ, or let its POP consumers acknowledge their messages; then \
+const POP: &str = "run `mqadmin exportPopRecord` on Apache RocketMQ, or let its POP consumers acknowledge their messages; then \
      move `kvStore` out of the store. Messages that only `kvStore` lists as unacknowledged are not delivered again";
-const TOPIC: &str =
-    "let the consumers finish this topic on Apache RocketMQ and delete it there; if this directory remains, move it \
+const TOPIC: &str = "let the consumers finish this topic on Apache RocketMQ and delete it there; if this directory remains, move it \
      out of the store";
 const STATIC: &str = "move the clients to an ordinary topic and delete the static topic on Apache RocketMQ";
 const TIERED: &str = "let the consumers read what only tiered storage has, then move this file out of the store; \

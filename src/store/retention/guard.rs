@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use super::policy::RetentionPolicy;
-use crate::env::{debug_invariant, Millis, Space};
-use crate::proto::controller::Fitness;
+use crate::env::{Millis, Space, debug_invariant};
 use crate::proto::PhysicalOffset;
+use crate::proto::controller::Fitness;
 
 /// Passes for which one manual request to delete expired segments holds.
 const MANUAL_PASSES: u32 = 20;

@@ -6,5 +6,5 @@
 mod guard;
 mod policy;
 
-pub use guard::{used_percent, DeleteReason, DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment};
-pub use policy::{local_hour, RetentionPolicy, RetentionSettings, RetentionWarning};
+pub use guard::{DeleteReason, DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment, used_percent};
+pub use policy::{RetentionPolicy, RetentionSettings, RetentionWarning, local_hour};

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::block::{seal_value, unseal_value, Flaw};
 use super::TierError;
+use super::block::{Flaw, seal_value, unseal_value};
 use crate::env::Millis;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::tier::{LogRange, Object};
-use crate::store::snapshot::Kind;
 use crate::store::Store;
+use crate::store::snapshot::Kind;
 
 pub(super) const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
 

@@ -6,8 +6,8 @@
 //!
 //! The content is records of one queue, a [`snapshot`], or *pieces* of the log: `| position 8 | length 4 | bytes |`.
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::store::snapshot::{self, Kind, SnapshotError};
 

@@ -8,10 +8,10 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use super::journal::{self, Part};
 use super::Flaw;
-use crate::env::{debug_invariant, Canary, Millis};
-use crate::proto::message::{parse, system, BodyCrc, Parsed};
+use super::journal::{self, Part};
+use crate::env::{Canary, Millis, debug_invariant};
+use crate::proto::message::{BodyCrc, Parsed, parse, system};
 use crate::proto::tier::{Catalog, Change};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::damage::is_whole;
@@ -163,11 +163,7 @@ impl Follower {
 
     /// Given the log's `end`, returns where the log would end without the catalog records at its tail.
     pub(crate) fn payload_end(&self, end: u64) -> u64 {
-        if self.own_records.end == end {
-            self.own_records.start
-        } else {
-            end
-        }
+        if self.own_records.end == end { self.own_records.start } else { end }
     }
 
     fn on_record(&mut self, store: &Store, at: u64, bytes: &[u8]) -> Result<(), Flaw> {

@@ -4,13 +4,13 @@
 //! a writer would.
 
 use super::block::{begin_piece, seal, seal_value, take_piece, unseal, unseal_value, verify};
-use super::index::{self, Place, HEAD, POSITIONS, QUEUES};
-use super::journal::{self, Part, CHANGE};
-use super::{backup, Backup, Block, BlockEntry, Head, PositionPage, QueueIndex};
+use super::index::{self, HEAD, POSITIONS, Place, QUEUES};
+use super::journal::{self, CHANGE, Part};
+use super::{Backup, Block, BlockEntry, Head, PositionPage, QueueIndex, backup};
 use crate::env::Millis;
-use crate::proto::message::{record, BodyCrc};
-use crate::proto::tier::{Added, Catalog, Change, LogRange};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{BodyCrc, record};
+use crate::proto::tier::{Added, Catalog, Change, LogRange};
 use crate::store::epoch::Epochs;
 use crate::store::snapshot::{self, Kind};
 

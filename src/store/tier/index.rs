@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::block::{seal_value, unseal_value, Flaw};
+use super::block::{Flaw, seal_value, unseal_value};
 use crate::env::Millis;
 use crate::proto::tier::{LogRange, QueueName};
 use crate::store::snapshot::{Kind, SnapshotError};

@@ -28,14 +28,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
 pub(crate) use backup::Backup;
-pub(crate) use block::{verify, Flaw};
+pub(crate) use block::{Flaw, verify};
 pub(crate) use cache::{Cache, Key, Value};
 pub(crate) use folder::Folder;
 pub(crate) use follow::Follower;
 pub(crate) use index::{BlockEntry, Head, PositionPage, QueueIndex};
 pub(crate) use objects::{Objects, TierError};
 pub(crate) use origin::Origin;
-pub(crate) use pack::{tail, Packer, BLOCK_SIZES};
+pub(crate) use pack::{BLOCK_SIZES, Packer, tail};
 pub(crate) use read::Block;
 
 use crate::proto::tier::Catalog;

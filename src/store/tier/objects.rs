@@ -3,18 +3,18 @@
 use std::future::Future;
 use std::ops::Range;
 use std::pin::pin;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use super::Flaw;
-use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed, Retry};
+use crate::env::{Bucket, BucketCall, BucketError, Env, Listed, Retry, offload};
 use crate::proto::tier::{Name, Object};
-use crate::store::snapshot::SnapshotError;
 use crate::store::StoreError;
+use crate::store::snapshot::SnapshotError;
 
 /// The base timeout of one request to the bucket. The transfer time at [`BYTES_PER_MS`] is added to it.
 const LIMIT_MS: u64 = 10_000;

@@ -10,14 +10,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::TierError;
 use super::block::{begin_piece, seal};
 use super::index::{self, BlockEntry, Place, QueueIndex};
-use super::TierError;
 use crate::env::{Mapping, Millis};
-use crate::proto::message::{parse, system, BodyCrc, Parsed};
+use crate::proto::message::{BodyCrc, Parsed, parse, system};
 use crate::proto::tier::{Added, Kept, LogRange, Name, Pack, QueueName};
 use crate::store::cold::Wait;
-use crate::store::consume_queue::search::{first_reached, Probe};
+use crate::store::consume_queue::search::{Probe, first_reached};
 use crate::store::consume_queue::{ConsumeQueue, EntryBlock, QueueEntry};
 use crate::store::damage::is_whole;
 use crate::store::segment::Segment;

@@ -4,10 +4,10 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
-use super::block::{unseal, Flaw};
 use super::BlockEntry;
+use super::block::{Flaw, unseal};
 use crate::env::Millis;
-use crate::proto::message::{hash, properties, record, system, BodyCrc, RecordView};
+use crate::proto::message::{BodyCrc, RecordView, hash, properties, record, system};
 use crate::proto::tier::{Kept, QueueName};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::read::EXAMINED_MIN;

@@ -8,18 +8,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::{stream, StreamExt};
+use futures::{StreamExt, stream};
 
 use super::block::{take_piece, unseal};
-use super::{journal, stand_in, Backup, Flaw, Head, Objects, Origin, QueueIndex, TierError};
+use super::{Backup, Flaw, Head, Objects, Origin, QueueIndex, TierError, journal, stand_in};
 use crate::env::{Env, File, OpenMode};
-use crate::proto::message::{record, BodyCrc};
-use crate::proto::tier::{Change, Name, Object};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{BodyCrc, record};
+use crate::proto::tier::{Change, Name, Object};
 use crate::store::deleted_topics::DeletedTopics;
 use crate::store::epoch::{EpochFile, Epochs};
 use crate::store::segment_size;
-use crate::store::{paths, recovery, Opened, Progress, StoreOptions};
+use crate::store::{Opened, Progress, StoreOptions, paths, recovery};
 
 /// How many objects are downloaded concurrently.
 const READS: usize = 4;

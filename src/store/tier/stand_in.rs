@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use crate::env::Millis;
 use crate::proto::message::encode::blank;
 use crate::proto::message::record::{BLANK_SIZE, OVERHEAD_V1};
-use crate::proto::message::{encode_record, patch_offsets, sys_flag, NewRecord};
+use crate::proto::message::{NewRecord, encode_record, patch_offsets, sys_flag};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The topic of placeholder records. It has one character, so that a placeholder fits wherever a real record did.

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::{Unit, UnitLog, UnitPosition, UNIT_SIZE};
+use super::{UNIT_SIZE, Unit, UnitLog, UnitPosition};
 use crate::env::{Canaries, Disk, File, OpenMode};
 use crate::store::error::{at_path, is_out_of_space};
 use crate::store::paths;

@@ -1,9 +1,9 @@
 //! Reading the commit log from a position to its end, a piece at a time.
 
 use crate::env::Threshold;
-use crate::proto::message::record::RecordError;
-use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::RecordError;
+use crate::proto::message::{BodyCrc, Parsed, RecordView, parse};
 use crate::store::recovery::Scanner;
 use crate::store::{Store, StoreError, Wait};
 

@@ -2,8 +2,8 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::{LogWriter, Unconfirmed};
 use crate::env::{Canary, Millis};
@@ -15,7 +15,7 @@ use crate::store::batch::{AppendBatch, AppendItem, AppendResult, Stored};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::derive;
 use crate::store::error::{Refusal, StoreError};
-use crate::store::index::{HashedRecord, KeyHashes};
+use crate::store::index::HashedRecord;
 
 /// A queue with this many unwritten entries writes them to its files at once, without waiting for the periodic write.
 const UNWRITTEN_MAX: usize = 4096;
@@ -215,7 +215,7 @@ impl LogWriter {
             let (Ok(stored), Some(hashes)) = (result, &item.keys) else { return None };
             let at = stored.physical.0;
             let end = stored.end.0;
-            Some(HashedRecord { at, end, stored: stored.store_time, hashes: KeyHashes::from_slice(hashes) })
+            Some(HashedRecord { at, end, stored: stored.store_time, hashes: hashes.clone() })
         }));
     }
 

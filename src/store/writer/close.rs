@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use super::LogWriter;
-use crate::env::{offload, Millis};
+use crate::env::{Millis, offload};
 use crate::store::error::StoreError;
 use crate::store::paths;
 use crate::store::queue_table::QueueTable;

@@ -10,8 +10,8 @@ mod truncate;
 mod upkeep;
 
 use std::collections::VecDeque;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 pub use append::Progress;
 pub use replicated::{ReplicateError, Split};
@@ -27,7 +27,7 @@ use super::lite::Change;
 use super::options::FlushMode;
 use super::queue_table::QueueTable;
 use super::segment::Segment;
-use crate::env::{invariant, Canary, Millis};
+use crate::env::{Canary, Millis, invariant};
 use crate::proto::PhysicalOffset;
 use pages::Pages;
 use upkeep::Upkeep;

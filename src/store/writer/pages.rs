@@ -21,10 +21,10 @@
 
 use std::io;
 
-use crate::store::error::{at_path, StoreError};
+use crate::store::LogWriter;
+use crate::store::error::{StoreError, at_path};
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
-use crate::store::LogWriter;
 
 /// The largest write that counts as small, and may go through the mapping.
 const SMALL: usize = 32 << 10;

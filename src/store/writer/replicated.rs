@@ -5,16 +5,16 @@
 //! becomes the master.
 
 use std::borrow::Cow;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::LogWriter;
 use crate::env::invariant;
-use crate::proto::body::ExpiredQueues;
-use crate::proto::message::record::{self, BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
-use crate::proto::message::system::{is_internal_topic, TIER_TOPIC};
-use crate::proto::message::{lite, parse, properties, seal};
 use crate::proto::PhysicalOffset;
+use crate::proto::body::ExpiredQueues;
+use crate::proto::message::record::{self, BodyCrc, OVERHEAD_V1, Parsed, RecordError, RecordView};
+use crate::proto::message::system::{TIER_TOPIC, is_internal_topic};
+use crate::proto::message::{lite, parse, properties, seal};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
 use crate::store::index::HashedRecord;

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 
 use super::LogWriter;
-use crate::env::{debug_invariant, BoxFuture, Canary, Millis};
+use crate::env::{BoxFuture, Canary, Millis, debug_invariant};
 use crate::proto::PhysicalOffset;
 use crate::store::commit_log::Segments;
-use crate::store::error::{at_path, StoreError};
+use crate::store::error::{StoreError, at_path};
 use crate::store::options::FlushMode;
 
 /// The result of an fsync of the log. Pass it to [`LogWriter::finish_sync`].

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::pages::Pages;
 use super::{LogWriter, Unconfirmed};
-use crate::env::{pause_point, Canary, Millis};
-use crate::proto::message::record::BodyCrc;
+use crate::env::{Canary, Millis, pause_point};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::record::BodyCrc;
 use crate::store::consume_queue::{ConsumeQueue, EntryBlock};
-use crate::store::error::{at_path, StoreError};
+use crate::store::error::{StoreError, at_path};
 use crate::store::paths;
 use crate::store::recovery::{self, Scanner};
 

@@ -8,18 +8,18 @@ use std::sync::{Arc, Weak};
 
 use futures::future::{FutureExt, Shared};
 
+use super::LogWriter;
 use super::append::KEPT_ENTRIES;
 use super::lengths::Lengths;
-use super::LogWriter;
 use crate::env::trouble::Trouble;
-use crate::env::{offload_if_many, BoxFuture, Canary, Env, Millis, Threshold};
+use crate::env::{BoxFuture, Canary, Env, Millis, Threshold, offload_if_many};
 use crate::proto::PhysicalOffset;
+use crate::store::Store;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
 use crate::store::consume_queue::ConsumeQueue;
-use crate::store::error::{is_out_of_space, Refusal, StoreError};
+use crate::store::error::{Refusal, StoreError, is_out_of_space};
 use crate::store::segment::Segment;
-use crate::store::Store;
 
 /// The most queues whose entries are written to their files in one call of [`LogWriter::maintain`].
 const QUEUES_PER_PASS: usize = 512;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use metaq::client::{Action, CompressionType, ConsumeFrom, Message, OrderlyAction, Received};
 
-use super::consume::assert_in_order;
-use super::scene::{body, sent, until, Inbox, Scene, LIMIT};
 use super::Check;
+use super::consume::assert_in_order;
+use super::scene::{Inbox, LIMIT, Scene, body, sent, until};
 
 pub const CHECKS: [Check; 3] = [
     ("across-send-after", |scene| Box::pin(send(scene))),

@@ -1,16 +1,16 @@
 //! The ways to consume.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::{pin_mut, StreamExt};
+use futures::{StreamExt, pin_mut};
 use metaq::client::{ConsumeFrom, Error, Message, NextPull, OrderlyAction, Position, Received};
 use metaq::env::Millis;
 
-use super::scene::{body, send_many, send_to_each_queue, sent, until, Inbox, Scene, LIMIT, QUEUES};
 use super::Check;
+use super::scene::{Inbox, LIMIT, QUEUES, Scene, body, send_many, send_to_each_queue, sent, until};
 
 pub const CHECKS: [Check; 8] = [
     ("push", |scene| Box::pin(push(scene))),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use metaq::client::{Admin, Message, ResetTo};
 use metaq::env::Millis;
 
-use super::scene::{send_many, sent, until, Scene, LIMIT, QUEUES};
 use super::Check;
+use super::scene::{LIMIT, QUEUES, Scene, send_many, sent, until};
 
 pub const CHECKS: [Check; 7] = [
     ("query-key", |scene| Box::pin(by_key(scene))),

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use metaq::client::{Action, ConsumeFrom, Message, OrderlyAction, PushConsumer, Received};
 
-use super::scene::{body, send_many, send_to_each_queue, sent, until, Inbox, Scene, LIMIT, QUEUES};
 use super::Check;
+use super::scene::{Inbox, LIMIT, QUEUES, Scene, body, send_many, send_to_each_queue, sent, until};
 
 /// Deliveries of a message that is always refused, after the first one.
 const RETRIES: i32 = 2;
@@ -32,13 +32,7 @@ async fn retry(scene: Arc<Scene>) {
     let listener = move |message: Arc<Received>| {
         let bad = message.body == b"bad";
         got.add(message);
-        async move {
-            if bad {
-                Action::Retry
-            } else {
-                Action::Done
-            }
-        }
+        async move { if bad { Action::Retry } else { Action::Done } }
     };
     let consumer = scene.consumer(&topic, "*").max_reconsume_times(RETRIES);
     let _consumer = consumer.concurrently(listener).await.unwrap();
@@ -65,13 +59,7 @@ async fn retry_in_order(scene: Arc<Scene>) {
     let listener = move |message: Arc<Received>| {
         let bad = message.body == b"bad";
         got.add(message);
-        async move {
-            if bad {
-                OrderlyAction::Suspend
-            } else {
-                OrderlyAction::Done
-            }
-        }
+        async move { if bad { OrderlyAction::Suspend } else { OrderlyAction::Done } }
     };
     let consumer = scene.consumer(&topic, "*").max_reconsume_times(RETRIES).suspend(Duration::from_millis(100));
     let _consumer = consumer.orderly(listener).await.unwrap();

@@ -15,9 +15,9 @@ use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use futures::stream::{self, StreamExt};
-use futures::FutureExt;
 
 use scene::Scene;
 
@@ -44,11 +44,7 @@ async fn main() -> ExitCode {
     let (alone, together): (Vec<Check>, Vec<Check>) = planned.into_iter().partition(|(name, _)| *name == ALONE);
     let together = stream::iter(together).map(run).buffer_unordered(AT_A_TIME);
     let passed: Vec<bool> = together.chain(stream::iter(alone).then(run)).collect().await;
-    if passed.into_iter().all(|passed| passed) {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::FAILURE
-    }
+    if passed.into_iter().all(|passed| passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 async fn run((name, check): Check) -> bool {

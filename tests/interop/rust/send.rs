@@ -7,8 +7,8 @@ use futures::future::join_all;
 use metaq::client::{Action, AutoBatch, CompressionType, LocalTransaction, Message, Received};
 use metaq::env::real;
 
-use super::scene::{send_many, sent, until, Scene, LIMIT, QUEUES};
 use super::Check;
+use super::scene::{LIMIT, QUEUES, Scene, send_many, sent, until};
 
 /// The slow ones first: the rest runs beside them.
 pub const CHECKS: [Check; 11] = [
@@ -34,13 +34,7 @@ async fn transactions(scene: Arc<Scene>) {
     let check = move |back_check: Received| {
         let commits = back_check.body == b"asked-commit";
         back_checks.lock().unwrap().push(back_check);
-        async move {
-            if commits {
-                LocalTransaction::Commit
-            } else {
-                LocalTransaction::Rollback
-            }
-        }
+        async move { if commits { LocalTransaction::Commit } else { LocalTransaction::Rollback } }
     };
     let producer = client.producer("P_".to_owned() + &scene.group()).timeout(Duration::from_secs(20));
     let producer = producer.transactional(check).unwrap();

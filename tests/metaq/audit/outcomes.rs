@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use metaq::audit::file::{decode, Entry};
+use metaq::audit::file::{Entry, decode};
 use metaq::audit::history::Event;
 use metaq::client::{Client, Message, Recorder};
 use metaq::env::real;
-use metaq::proto::remoting::{request, response, Response};
+use metaq::proto::remoting::{Response, request, response};
 use tempfile::TempDir;
 
 use crate::support::ScriptedServer;

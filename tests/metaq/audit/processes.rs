@@ -6,14 +6,14 @@ use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use metaq::audit::file::{decode, encode, Block, Entry};
+use metaq::audit::file::{Block, Entry, decode, encode};
 use metaq::audit::history::Event;
 use metaq::proto::message::record::{MAGIC_AT, MAGIC_V1};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::real::plan::{Fault, Plan};
-use super::real::stage::{play, Played, Stage};
+use super::real::stage::{Played, Stage, play};
 use crate::support::{run, session_threads};
 
 const METAQ: &str = env!("CARGO_BIN_EXE_metaq");

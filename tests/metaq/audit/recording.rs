@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::audit::file::{decode, encode, Block, Entry, Recorded};
+use metaq::audit::file::{Block, Entry, Recorded, decode, encode};
 use metaq::audit::history::Event;
-use metaq::audit::judge::{judge, Judged, Outcome, Terms};
+use metaq::audit::judge::{Judged, Outcome, Terms, judge};
 use metaq::audit::merge::merge;
 use metaq::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction, Recorder};
 use tempfile::TempDir;
 
-use crate::support::{eventually, Cluster};
+use crate::support::{Cluster, eventually};
 
 /// A cluster and the histories of its clients.
 struct Case {
@@ -107,11 +107,7 @@ async fn all_ways_to_send_and_consume_are_recorded_and_hold() {
     let taker = case.recorded(&takes);
     let first = |group| taker.push_consumer(group).subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let many = first("many").concurrently(|message| async move {
-        if message.reconsume_times == 0 && message.offset % 5 == 0 {
-            Action::RetryAtLevel(1)
-        } else {
-            Action::Done
-        }
+        if message.reconsume_times == 0 && message.offset % 5 == 0 { Action::RetryAtLevel(1) } else { Action::Done }
     });
     let many = many.await.unwrap();
     let ordered = first("ordered").orderly(|_| async { OrderlyAction::Done }).await.unwrap();

@@ -2,7 +2,7 @@
 
 use tempfile::TempDir;
 
-use crate::support::{run, text, Server};
+use crate::support::{Server, run, text};
 
 #[test]
 #[ignore = "long tier"]

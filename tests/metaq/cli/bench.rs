@@ -4,7 +4,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::forms::short_or_long;
-use crate::support::{run, set_flags, text, Ended, Process, Server, SMALL_FILES};
+use crate::support::{Ended, Process, SMALL_FILES, Server, run, set_flags, text};
 
 /// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
 fn bench(parent: &str, words: &str) -> Ended {

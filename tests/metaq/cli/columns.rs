@@ -2,7 +2,7 @@
 
 use metaq::proto::remoting::Language;
 
-use crate::support::{heartbeat, Server};
+use crate::support::{Server, heartbeat};
 
 const MESSAGE: &str = "Topic: T|Tags: [paid]|Keys: [k]|Queue ID: 0|Queue Offset: 0|CommitLog Offset: _|\
     Reconsume Times: 0|Born Timestamp: _ _|Store Timestamp: _ _|Born Host: _|Store Host: _|System Flag: 0";
@@ -80,7 +80,9 @@ const PRINTED: &[(&str, &[&str])] = &[
     ),
     (
         "consumerStatus -g g",
-        &["#Index #ClientId #Version #ConsumerRunningInfoFile|1 c _ N/A|Same subscription in the same group of consumer"],
+        &[
+            "#Index #ClientId #Version #ConsumerRunningInfoFile|1 c _ N/A|Same subscription in the same group of consumer",
+        ],
     ),
     (
         "getConsumerConfig -g g",

@@ -4,17 +4,17 @@ use std::os::unix::net::UnixDatagram;
 use std::time::Duration;
 
 use metaq::client::grpc::Channel;
-use metaq::proto::body::{from_slice, TopicRouteData};
+use metaq::proto::body::{TopicRouteData, from_slice};
 use metaq::proto::grpc::Status;
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{request, response, Command, Language};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, Language, request, response};
 use tempfile::TempDir;
 
 use crate::grpc::{plain, sending};
 use crate::support::trio::Trio;
 use crate::support::{
-    free_address, free_port, metaq, pull_command, put, query_route, run, run_command, serve, Peer, Server, Tools, ANY,
-    LIMIT,
+    ANY, LIMIT, Peer, Server, Tools, free_address, free_port, metaq, pull_command, put, query_route, run, run_command,
+    serve,
 };
 
 /// A loopback host on which no test listens, as a mapped port is none inside its container.

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::support::{run_command, serve, set_flags, text, Server};
+use crate::support::{Server, run_command, serve, set_flags, text};
 
 const FILE: &str = "\
 topics:

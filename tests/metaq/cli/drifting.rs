@@ -1,6 +1,6 @@
 //! The file is the truth: rights beyond it, several files, a prune by prefix, and drift as an exit code.
 
-use crate::support::{put, set_flags, Server};
+use crate::support::{Server, put, set_flags};
 
 #[test]
 fn rights_beyond_a_users_list_are_named_and_go_only_when_asked() {
@@ -44,10 +44,9 @@ fn several_files_are_one_and_a_prune_keeps_to_its_prefix() {
         server.done(line);
     }
     let apply = format!("cluster apply {first} {second} --prune-prefix shop_");
-    assert!(server
-        .exits(&format!("{apply} --dry-run --check"), 1, "nothing was changed")
-        .out
-        .contains("0 members, lag 1"));
+    assert!(
+        server.exits(&format!("{apply} --dry-run --check"), 1, "nothing was changed").out.contains("0 members, lag 1")
+    );
     server.done(&format!("{apply} --yes"));
     assert_eq!(
         [server.rows("topic list", "{topic}"), server.rows("group list", "{group}")],

@@ -13,7 +13,7 @@ use metaq::proto::body::{ConsumerData, MessageModel};
 use metaq::proto::remoting::{Command, Language};
 use serde_json::Value;
 
-use crate::support::{commit_offset, heartbeat, heartbeat_of, pull_command, put, set_flags, Server, LIMIT};
+use crate::support::{LIMIT, Server, commit_offset, heartbeat, heartbeat_of, pull_command, put, set_flags};
 
 /// Each group has its name's topic.
 fn prepare(server: &Server, group: &str, queues: u32) {
@@ -83,9 +83,11 @@ async fn a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_di
         server.http().data("GET", "/groups/g/explanation?patience=1s", "")["findings"][0]["client"],
         client.id()
     );
-    assert!(server
-        .done("group explain g --patience 1s")
-        .contains("Next: See the message with `metaq tail g --queue broker-a/1 --from offset:10"));
+    assert!(
+        server
+            .done("group explain g --patience 1s")
+            .contains("Next: See the message with `metaq tail g --queue broker-a/1 --from offset:10")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -162,14 +164,15 @@ async fn slow_consumers_idle_members_and_a_hot_queue_are_told_apart() {
     );
     // Members commit every 5 s.
     assert_eq!(finding(&server, "hot", "7s", "hotQueue")["queue"], "broker-a/2");
-    assert!(finding(&server, "idle", "7s", "idleMembers")["what"]
-        .as_str()
-        .unwrap()
-        .contains("2 members, but topic idle has only 1 queue"));
-    assert!(finding(&server, "slow", "7s", "slowConsumers")["evidence"][0]
-        .as_str()
-        .unwrap()
-        .starts_with("Each second"));
+    assert!(
+        finding(&server, "idle", "7s", "idleMembers")["what"]
+            .as_str()
+            .unwrap()
+            .contains("2 members, but topic idle has only 1 queue")
+    );
+    assert!(
+        finding(&server, "slow", "7s", "slowConsumers")["evidence"][0].as_str().unwrap().starts_with("Each second")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -199,10 +202,12 @@ async fn a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named
     )
     .unwrap();
     let refused = client.push_consumer("billing").subscribe("billing", "*").concurrently(|_| ready(Action::Done)).await;
-    assert!(finding(&server, "billing", "1s", "missingRight")["next"]
-        .as_str()
-        .unwrap()
-        .contains("acl grant team Sub Topic:billing"));
+    assert!(
+        finding(&server, "billing", "1s", "missingRight")["next"]
+            .as_str()
+            .unwrap()
+            .contains("acl grant team Sub Topic:billing")
+    );
     drop(refused);
     client.close().await;
     server.done("acl grant team Sub Topic:billing");
@@ -253,10 +258,12 @@ async fn trouble_without_a_lag_is_found_and_listed_for_scripts() {
     assert_eq!(finding(&server, "twins", "30s", "sameClientId")["evidence"].as_array().unwrap().len(), 2);
     server.process.wait_for("its own instance name");
     assert_eq!(finding(&server, "moved", "1s", "noTopic")["topic"], "Stedy");
-    assert!(finding(&server, "moved", "1s", "leftTopic")["what"]
-        .as_str()
-        .unwrap()
-        .ends_with("moved, which has 5 messages unread."));
+    assert!(
+        finding(&server, "moved", "1s", "leftTopic")["what"]
+            .as_str()
+            .unwrap()
+            .ends_with("moved, which has 5 messages unread.")
+    );
     finding(&server, "mute", "1s", "neverRead");
     finding(&server, "dying", "30s", "deadLetters");
     let listed = server.exits("group explain --patience 1s --check", 1, "").out;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use metaq::client::Client;
 use metaq::env::real;
 
-use crate::support::{eventually, free_address, set_flags, Server};
+use crate::support::{Server, eventually, free_address, set_flags};
 
 /// A NameServer, a master that waits for two copies, and two slaves.
 pub struct Group {

@@ -1,6 +1,6 @@
 //! Several masters without failover as one cluster. `failover/groups.rs` has those with failover.
 
-use crate::support::{serve, set_flags, text, Process, Server};
+use crate::support::{Process, Server, serve, set_flags, text};
 
 /// No queue with a message counts as young, so a new group starts at its end.
 const OLD_LOG: &str = "accessMessageInMemoryMaxRatio=0";

@@ -6,10 +6,10 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
 
-use crate::support::{eventually, serve, text, update_settings, Client, Server};
+use crate::support::{Client, Server, eventually, serve, text, update_settings};
 
 /// They used to be lost at the next start.
 #[tokio::test]

@@ -3,7 +3,7 @@
 use metaq::client::{Action, Client, ConsumeFrom};
 use metaq::env::real;
 
-use crate::support::{Ended, Server, LIMIT};
+use crate::support::{Ended, LIMIT, Server};
 
 #[test]
 fn messages_are_found_shown_and_sent_again() {

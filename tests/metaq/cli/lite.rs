@@ -1,9 +1,9 @@
 //! What the command line knows of lite topics.
 
-use metaq::proto::remoting::{request, response, Command, Response};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, Response, request, response};
+use serde_json::{Value, json};
 
-use crate::support::{bodies, eventually, lite, messages, route, set_flags, ScriptedServer, Server, Tools};
+use crate::support::{ScriptedServer, Server, Tools, bodies, eventually, lite, messages, route, set_flags};
 
 const FILE: &str = "\
 topics:

@@ -4,10 +4,10 @@ use std::sync::{Arc, OnceLock};
 
 use metaq::client::{Action, Client};
 use metaq::env::real;
-use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, TopicConfig, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::{request, Command, Response};
+use metaq::proto::body::{BrokerData, ClusterInfo, TopicConfig, TopicConfigSerializeWrapper, to_vec};
+use metaq::proto::remoting::{Command, Response, request};
 
-use crate::support::{metaq, run, Peer, ScriptedServer, Server};
+use crate::support::{Peer, ScriptedServer, Server, metaq, run};
 
 #[test]
 fn topics_are_made_shown_changed_and_deleted() {

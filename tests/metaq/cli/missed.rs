@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use metaq::client::{Action, Client, ClientOptions, Credentials, PushConsumer, PushConsumerBuilder, Received};
 use metaq::env::real;
-use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, ConsumeType, ConsumerData, MessageModel};
+use metaq::proto::body::{BrokerData, ClusterInfo, ConsumeType, ConsumerData, MessageModel, to_vec};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{own_request, request, response, Command, Response};
+use metaq::proto::remoting::{Command, Response, own_request, request, response};
 use serde_json::json;
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::support::{
-    self, commit_offset, heartbeat_of, put, set_flags, Question, ScriptedServer, Server, Tools, LIMIT,
+    self, LIMIT, Question, ScriptedServer, Server, Tools, commit_offset, heartbeat_of, put, set_flags,
 };
 
 const ROW: &str = "{topic} {broker}/{queue} {from}..{to} {count} {cause}";

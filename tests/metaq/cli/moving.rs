@@ -1,8 +1,8 @@
 //! `metaq broker replace` and `remaining`. The scenario `replace` has the faults.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use crate::support::{eventually_blocking, set_flags, text, Process, Server};
+use crate::support::{Process, Server, eventually_blocking, set_flags, text};
 
 fn with_second(settings: &[&str]) -> (Server, Server) {
     let server = Server::with_http(&[]);

@@ -1,9 +1,9 @@
 //! Commands while one NameServer is down, silent, or cut off from its cluster.
 
-use metaq::proto::body::{to_vec, ClusterInfo};
-use metaq::proto::remoting::{request, response, Response};
+use metaq::proto::body::{ClusterInfo, to_vec};
+use metaq::proto::remoting::{Response, request, response};
 
-use crate::support::{free_address, route, serve, ScriptedServer, Server, Tools};
+use crate::support::{ScriptedServer, Server, Tools, free_address, route, serve};
 
 const PAUSE: &str = "topic update T --queues 3 --ordered pause --settle 0.2";
 

@@ -1,9 +1,9 @@
 //! Changing running servers: settings, draining, upkeep, and how a server is started in a container.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::{metaq, put, serve, text, Args, Ended, Process, Server};
+use crate::support::{Args, Ended, Process, Server, metaq, put, serve, text};
 
 const SUPER_USER: &str = r#"initAuthenticationUser={"username":"root","password":"root-secret-1"}"#;
 

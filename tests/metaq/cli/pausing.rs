@@ -1,9 +1,9 @@
 //! `--ordered pause`: whom it waits for, and how an interrupted pause is finished or cancelled.
 
-use metaq::proto::body::{from_slice, to_vec, HeartbeatData, MessageModel};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{HeartbeatData, MessageModel, from_slice, to_vec};
+use metaq::proto::remoting::{Command, request};
 
-use crate::support::{create_topic, heartbeat, lite, text, Process, Server};
+use crate::support::{Process, Server, create_topic, heartbeat, lite, text};
 
 const PAUSE: &str = "--ordered pause --settle 0";
 const CANCEL: &str = "--ordered cancel --settle 0";

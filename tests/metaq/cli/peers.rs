@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::support::{run, serve, text, Process, Server, ANY};
+use crate::support::{ANY, Process, Server, run, serve, text};
 
 #[test]
 fn flags_that_cannot_work_with_peers_are_refused_before_anything_is_made() {

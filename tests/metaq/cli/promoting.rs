@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use metaq::client::{ConsumeFrom, Durability, Message, Producer};
 use metaq::env::real;
-use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, HaClientRuntimeInfo, HaRuntimeInfo};
+use metaq::proto::body::{BrokerData, ClusterInfo, HaClientRuntimeInfo, HaRuntimeInfo, to_vec};
 use metaq::proto::remoting::requests::PromoteBrokerResponse;
-use metaq::proto::remoting::{own_request, request, response, Command, Response};
+use metaq::proto::remoting::{Command, Response, own_request, request, response};
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::group::Group;
-use crate::support::{eventually, run, text, Ended, ScriptedServer, Server, Tools, LIMIT};
+use crate::support::{Ended, LIMIT, ScriptedServer, Server, Tools, eventually, run, text};
 
 /// Sends until it is told to stop, and keeps what was acknowledged.
 async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTreeSet<String>>>, stop: Arc<AtomicBool>) {

@@ -1,10 +1,10 @@
 //! `metaq group reset` and `clone` for groups that are idle or broadcast.
 
-use metaq::proto::body::{from_slice, to_vec, HeartbeatData, MessageModel};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{HeartbeatData, MessageModel, from_slice, to_vec};
+use metaq::proto::remoting::{Command, request};
 
-use crate::released::{unpack, SETTINGS};
-use crate::support::{encoded, heartbeat, set_flags, Client, Peer, Server};
+use crate::released::{SETTINGS, unpack};
+use crate::support::{Client, Peer, Server, encoded, heartbeat, set_flags};
 
 const UNKNOWN: &str = "group all broadcasts, so no broker knows where its members are";
 

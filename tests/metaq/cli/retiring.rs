@@ -2,7 +2,7 @@
 
 use metaq::proto::remoting::response;
 
-use crate::support::{send_command, text, Question, Server};
+use crate::support::{Question, Server, send_command, text};
 
 fn with_consumed_topic(flags: &[&str]) -> Server {
     let server = Server::with(flags);

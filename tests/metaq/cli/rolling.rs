@@ -9,7 +9,7 @@ use metaq::client::{Action, ConsumeFrom, Durability, Message, Producer};
 
 use super::group::Group;
 
-use crate::support::{eventually, LIMIT};
+use crate::support::{LIMIT, eventually};
 
 /// More than a broker takes to stop and start, and its slaves to find it again.
 const RETRIES: u32 = 12;

@@ -1,6 +1,6 @@
 //! Finding messages by their content, saving and loading them, and the marks of dead letters.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::support::Server;
 

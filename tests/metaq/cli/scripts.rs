@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use metaq::proto::remoting::{response, Command, Serialization};
+use metaq::proto::remoting::{Command, Serialization, response};
 
-use crate::support::{create_topic, heartbeat, pull_command, send_command, set_flags, Peer, Server};
+use crate::support::{Peer, Server, create_topic, heartbeat, pull_command, send_command, set_flags};
 
 /// With runs of spaces as one.
 fn lines(server: &Server, args: &str) -> Vec<String> {
@@ -43,8 +43,10 @@ fn mqadmin_takes_apaches_spellings_and_prints_its_lines() {
         "{brokers:?}"
     );
     assert!(lines(&server, "getBrokerConfig -c DefaultCluster").contains(&"brokerName = broker-a".to_owned()));
-    assert!(lines(&server, &format!("brokerStatus -b localhost:{}", address.port()))
-        .contains(&"brokerActive : true".to_owned()));
+    assert!(
+        lines(&server, &format!("brokerStatus -b localhost:{}", address.port()))
+            .contains(&"brokerActive : true".to_owned())
+    );
     server.fails("mqadmin updateTopic -t T -z true", 2, &["metaq topic create --help"]);
     assert_eq!(
         lines(&server, "deleteTopic -c DefaultCluster -t T")[0],

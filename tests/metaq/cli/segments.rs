@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::support::{eventually_blocking, free_address, metaq, run, set_flags, text, Server, ANY};
+use crate::support::{ANY, Server, eventually_blocking, free_address, metaq, run, set_flags, text};
 
 const FIRST: &str = "commitlog/00000000000000000000";
 

@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use tempfile::TempDir;
 
-use crate::support::{metaq, put, Process, Server};
+use crate::support::{Process, Server, metaq, put};
 
 #[test]
 fn what_is_sent_is_shown() {

@@ -1,6 +1,6 @@
 //! Health at the addresses that clients use, and whether a host may stop.
 
-use crate::support::{free_address, free_port, serve, Server, Tools};
+use crate::support::{Server, Tools, free_address, free_port, serve};
 
 /// The state and the text of each row of this kind.
 fn rows(server: &Server, flags: &str, kind: &str) -> Vec<String> {

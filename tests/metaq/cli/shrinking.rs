@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{text, Server};
+use crate::support::{Server, text};
 
 const HIDDEN: &str = "the removed queues of U on broker-a hold 4 messages";
 const RESTORE: &str = "metaq topic update U --read-queues 4";

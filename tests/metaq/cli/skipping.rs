@@ -1,8 +1,8 @@
 //! `metaq group skip`, with each kind of consumer that can be stuck at a message.
 
 use std::future::{pending, ready};
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join;
@@ -10,17 +10,17 @@ use metaq::client::{Action, Client, ClientOptions, Credentials, OrderlyAction, P
 use metaq::env::real;
 use metaq::proto::body::{ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
 use tokio::sync::Mutex;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::timeout;
 
 use crate::store::support::failing_world;
 use crate::support::{
-    self, commit_offset, create_group, encoded, eventually, free_port, heartbeat, heartbeat_of, pull_command, put,
-    set_flags, update_settings, Broker, Peer, Question, Server, Tools, LIMIT,
+    self, Broker, LIMIT, Peer, Question, Server, Tools, commit_offset, create_group, encoded, eventually, free_port,
+    heartbeat, heartbeat_of, pull_command, put, set_flags, update_settings,
 };
 
 const POISON: &[u8] = b"poison";

@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use futures::future::join;
-use metaq::proto::remoting::{request, response, Command, Language};
+use metaq::proto::remoting::{Command, Language, request, response};
 use serde_json::json;
 
 use crate::support::{
-    bodies, commit_offset, create_group, create_topic, lite, messages, next_offset, pull_command, Broker, Server, LIMIT,
+    Broker, LIMIT, Server, bodies, commit_offset, create_group, create_topic, lite, messages, next_offset, pull_command,
 };
 
 /// The group `g` has a backlog of so many messages in the only queue of `Orders`.

@@ -2,7 +2,7 @@
 
 use metaq::client::{Client, LocalTransaction, Message};
 use metaq::env::real;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::support::Server;
 

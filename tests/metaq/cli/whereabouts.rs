@@ -4,10 +4,10 @@ use std::future::{pending, ready};
 
 use metaq::client::{Action, Client, ConsumeFrom};
 use metaq::env::real;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::Value;
 
-use crate::support::{send_command, set_flags, Server, LIMIT};
+use crate::support::{LIMIT, Server, send_command, set_flags};
 
 fn explained(server: &Server, key: &str) -> Value {
     server.json(&format!("message explain T --key {key}"))[0].clone()
@@ -136,10 +136,9 @@ async fn each_group_has_its_own_state_and_a_passed_offset_is_not_called_consumed
         wait_state(&server, "k", group, state);
     }
     assert_eq!(wait_state(&server, "k", "hanging", "inFlight")["client"], client.id());
-    assert!(wait_state(&server, "k", "failing", "waitsForRetry")["what"]
-        .as_str()
-        .unwrap()
-        .contains("retry 1 is due in 5m"));
+    assert!(
+        wait_state(&server, "k", "failing", "waitsForRetry")["what"].as_str().unwrap().contains("retry 1 is due in 5m")
+    );
     popping.ack(&held[0]).await.unwrap();
     wait_state(&server, "k", "popping", "passed");
     assert!(!server.done("message explain T --key k").contains("consumed"));

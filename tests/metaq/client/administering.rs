@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use metaq::client::{Client, Error, Message, MessageQueue, ResetTo};
-use metaq::env::{real, Millis};
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig, TopicConfig};
+use metaq::env::{Millis, real};
+use metaq::proto::body::{SubscriptionGroupConfig, TopicConfig, to_vec};
 use metaq::proto::remoting::Response;
 
-use super::support::{push, send, Seen};
-use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
+use super::support::{Seen, push, send};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, route};
 
 #[tokio::test]
 async fn topics_are_made_changed_and_deleted() {

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use metaq::client::{CompressionType, Message, Received, UnpackError};
 use metaq::env::Millis;
-use metaq::proto::message::{encode_record, parse, sys_flag, BodyCrc, NewRecord, Parsed};
-use proptest::prelude::{any, prop, ProptestConfig};
+use metaq::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse, sys_flag};
+use proptest::prelude::{ProptestConfig, any, prop};
 use proptest::proptest;
 
 use crate::support::Cluster;

@@ -1,16 +1,16 @@
 //! Consuming concurrently.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use metaq::client::{Action, ConsumeFrom, Message};
 use tempfile::TempDir;
 use tokio::sync::Semaphore;
 
-use super::support::{dead_letters, lag, push, send, with_messages, Seen};
-use crate::support::{eventually, Cluster, LIMIT};
+use super::support::{Seen, dead_letters, lag, push, send, with_messages};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// Levels of one second each.
 const QUICK: &str = "messageDelayLevel=1s 1s 1s 1s 1s 1s\n";

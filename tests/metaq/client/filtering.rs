@@ -5,7 +5,7 @@ use std::time::Duration;
 use metaq::client::{Action, Client, ConsumeFrom, Error, Message};
 
 use super::polling::poll;
-use crate::support::{eventually, update_settings, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually, update_settings};
 
 const ON: &str = "enablePropertyFilter=true\n";
 

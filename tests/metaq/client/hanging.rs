@@ -7,10 +7,10 @@ use std::time::Duration;
 use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumer};
 use metaq::env::real;
 use metaq::proto::body::to_vec;
-use metaq::proto::remoting::{response, Response};
+use metaq::proto::remoting::{Response, response};
 use tokio::time::timeout;
 
-use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, route};
 
 #[tokio::test]
 async fn a_nameserver_that_hangs_stops_no_send() {

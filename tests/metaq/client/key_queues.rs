@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::actors::net::{connect, NoRequests};
+use metaq::actors::net::{NoRequests, connect};
 use metaq::client::Message;
-use metaq::proto::body::{permission, TopicConfig};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{TopicConfig, permission};
+use metaq::proto::remoting::{Command, request, response};
 
-use crate::support::{eventually, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// Without key queues keys move to other queues while a broker is away, and their order is lost.
 #[tokio::test]

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures::poll;
+use metaq::Embedded;
 use metaq::client::{Action, Client, ConsumeFrom, Error, Message};
 use metaq::env::real;
-use metaq::Embedded;
 use tempfile::TempDir;
 
 use super::support::{push, send};
-use crate::support::{Cluster, ANY_DISK_SPACE, LIMIT};
+use crate::support::{ANY_DISK_SPACE, Cluster, LIMIT};
 
 #[tokio::test]
 async fn two_clients_in_one_process_have_two_clusters() {

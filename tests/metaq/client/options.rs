@@ -5,20 +5,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 use metaq::client::{
     Action, Allocation, AutoBatch, Client, ConsumeFrom, Error, LocalTransaction, Message, NextPull, OrderlyAction,
     ProducerBuilder, PullConsumerBuilder, PushConsumerBuilder,
 };
-use metaq::env::{real, Millis};
-use metaq::proto::body::{from_slice, HeartbeatData};
+use metaq::env::{Millis, real};
+use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::message::sys_flag;
-use metaq::proto::remoting::{request, response, Command, Response};
+use metaq::proto::remoting::{Command, Response, request, response};
 use tokio::sync::Semaphore;
 
 use super::scripted::broker;
 use super::support::{pull, push, send};
-use crate::support::{eventually, sent_response, Cluster, ScriptedServer, LIMIT};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, sent_response};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -235,7 +235,7 @@ async fn a_consumer_asks_as_it_is_told() {
         // Regression test: what comes until the first regular commit would be passed over by the next start, were it not the first.
         let commits = broker.asked(request::UPDATE_CONSUMER_OFFSET);
         let committed = commits.first().and_then(|commit| commit.ext("commitOffset"));
-        assert_eq!(committed, Some(begins).filter(|_| from != ConsumeFrom::First));
+        assert_eq!(committed, (from != ConsumeFrom::First).then_some(begins));
         let heartbeat = broker.asked(request::HEART_BEAT).pop().unwrap();
         let text = String::from_utf8_lossy(&heartbeat.body).into_owned();
         assert!(text.contains(told), "{text}");

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use metaq::client::{Client, Message, OrderlyAction, Received};
 
-use super::support::{dead_letters, lag, push, send, with_messages, Seen};
-use crate::support::{eventually, Cluster, LIMIT};
+use super::support::{Seen, dead_letters, lag, push, send, with_messages};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// Regression test: messages were consumed out of order right after the start.
 #[tokio::test]

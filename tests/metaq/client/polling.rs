@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::{pin_mut, StreamExt};
+use futures::{StreamExt, pin_mut};
 use metaq::client::{ConsumeFrom, Error, Position, PullConsumer};
 
 use super::support::{lag, pull, send, with_messages};
-use crate::support::{eventually, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually};
 
 pub async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
     let mut got = Vec::new();

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use metaq::client::{AutoBatch, Client, Durability, Error, Message, MessageQueue};
 use metaq::env::real;
-use metaq::proto::message::{parse, properties, BodyCrc, Parsed};
-use metaq::proto::remoting::{request, response, Command, Response};
+use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
+use metaq::proto::remoting::{Command, Response, request, response};
 
-use crate::support::{bodies, pull_command, route, sent_response, Cluster, ScriptedServer, LIMIT};
+use crate::support::{Cluster, LIMIT, ScriptedServer, bodies, pull_command, route, sent_response};
 
 #[tokio::test]
 async fn a_message_arrives_as_it_was_sent() {

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use metaq::client::{Client, ConsumeFrom, Error, Leased, Message, SimpleConsumer, SimpleConsumerBuilder};
 use metaq::proto::body::SubscriptionGroupConfig;
-use metaq::proto::remoting::{request, response, Command, Response};
+use metaq::proto::remoting::{Command, Response, request, response};
 
-use crate::support::{eventually, Cluster, ScriptedServer, LIMIT};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually};
 
 /// Long enough for a message that is available to arrive.
 const BRIEFLY: Duration = Duration::from_millis(60);

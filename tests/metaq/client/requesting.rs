@@ -7,7 +7,7 @@ use futures::future::join_all;
 use metaq::client::{Action, Client, ConsumeFrom, Message, Producer, PushConsumer, RequestError, TraceKind};
 
 use super::support::push;
-use crate::support::{eventually, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// A service that answers each message with its body in reverse, except `silent`.
 async fn service(client: &Client) -> (Producer, PushConsumer) {

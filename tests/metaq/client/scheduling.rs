@@ -7,7 +7,7 @@ use std::time::Duration;
 use metaq::client::{Client, MessageQueue, NextPull, ScheduledConsumer};
 
 use super::support::{lag, pull, send};
-use crate::support::{eventually, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// A queue, and the bodies of one call; none if there were none.
 type Call = (MessageQueue, Vec<String>);

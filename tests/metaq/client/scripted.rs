@@ -5,12 +5,12 @@ use std::sync::{Arc, Mutex};
 
 use metaq::client::{Action, Client};
 use metaq::env::real;
-use metaq::proto::body::{from_slice, HeartbeatData};
-use metaq::proto::remoting::{request, response, Command, Response};
+use metaq::proto::body::{HeartbeatData, from_slice};
+use metaq::proto::remoting::{Command, Response, request, response};
 
 use super::polling::poll;
-use super::support::{push, Seen};
-use crate::support::{eventually, stored_record, ScriptedServer, LIMIT};
+use super::support::{Seen, push};
+use crate::support::{LIMIT, ScriptedServer, eventually, stored_record};
 
 /// A group's broker with one queue; its only member is whoever sends heartbeats. `script` answers first.
 pub async fn broker(
@@ -126,13 +126,7 @@ async fn a_message_that_nobody_takes_back_is_tried_again_here() {
             // Here and not afterwards: the periodic commit falls due together with the second try.
             assert_eq!(server.asked(request::UPDATE_CONSUMER_OFFSET).len(), 0, "while it fails nothing is committed");
             heard.add(&message);
-            async move {
-                if message.reconsume_times == 0 {
-                    Action::Retry
-                } else {
-                    Action::Done
-                }
-            }
+            async move { if message.reconsume_times == 0 { Action::Retry } else { Action::Done } }
         })
         .await
         .unwrap();

@@ -1,15 +1,15 @@
 //! Consumers that go on elsewhere in a queue.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metaq::client::{Action, Client, Error, MessageQueue, NextPull, OrderlyAction, Position, PushConsumer, Received};
 use metaq::env::Millis;
 use tokio::sync::Semaphore;
 
-use super::support::{pull, push, send, with_messages, Seen};
-use crate::support::{eventually, Cluster, LIMIT};
+use super::support::{Seen, pull, push, send, with_messages};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// A cluster with one queue of ten messages.
 async fn ten() -> (Cluster, Client, MessageQueue) {
@@ -64,13 +64,7 @@ async fn concurrently(client: &Client, listener: &Listener) -> PushConsumer {
     let listen = move |message| {
         let listener = listener.clone();
         // What had to wait fails.
-        async move {
-            if listener.hear(message).await {
-                Action::Retry
-            } else {
-                Action::Done
-            }
-        }
+        async move { if listener.hear(message).await { Action::Retry } else { Action::Done } }
     };
     builder.concurrently(listen).await.unwrap()
 }

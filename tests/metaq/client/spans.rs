@@ -13,7 +13,7 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 use tracing_subscriber::registry::{LookupSpan, Registry};
 
 use super::support::push;
-use crate::support::{eventually, Cluster, LIMIT};
+use crate::support::{Cluster, LIMIT, eventually};
 
 /// Keeps every span of the library, with those around it: `outer{a=1}:inner{b=2}`.
 #[derive(Clone, Default)]

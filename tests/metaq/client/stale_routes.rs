@@ -5,7 +5,7 @@ use metaq::env::real;
 use metaq::proto::body::to_vec;
 use metaq::proto::remoting::Response;
 
-use crate::support::{route, ScriptedServer};
+use crate::support::{ScriptedServer, route};
 
 #[tokio::test]
 async fn a_route_that_may_be_stale_counts_unless_most_nameservers_lack_its_topic() {

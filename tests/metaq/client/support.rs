@@ -1,6 +1,6 @@
 //! What the tests of consumers share. Their group is `cg`, and their topic `Orders`.
 
-use std::future::{ready, Ready};
+use std::future::{Ready, ready};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use metaq::client::{
 };
 use tokio::sync::Semaphore;
 
-use crate::support::{eventually, Cluster};
+use crate::support::{Cluster, eventually};
 
 /// What listeners got.
 #[derive(Clone, Default)]
@@ -30,12 +30,12 @@ impl Seen {
     }
 
     /// A listener that adds each message and is done with it.
-    pub fn listener(&self) -> impl Fn(Arc<Received>) -> Ready<Action> + Clone {
+    pub fn listener(&self) -> impl Fn(Arc<Received>) -> Ready<Action> + Clone + use<> {
         self.deciding(|_| Action::Done)
     }
 
     /// A listener that adds each message and returns what `decide` says.
-    pub fn deciding<A>(&self, decide: fn(&Received) -> A) -> impl Fn(Arc<Received>) -> Ready<A> + Clone {
+    pub fn deciding<A>(&self, decide: fn(&Received) -> A) -> impl Fn(Arc<Received>) -> Ready<A> + Clone + use<A> {
         let seen = self.clone();
         move |message| {
             seen.add(&message);
@@ -44,7 +44,7 @@ impl Seen {
     }
 
     /// A listener that adds each message, and is done with it once it has a permit of `gate`.
-    pub fn behind(&self, gate: &Arc<Semaphore>) -> impl Fn(Arc<Received>) -> BoxFuture<'static, Action> {
+    pub fn behind(&self, gate: &Arc<Semaphore>) -> impl Fn(Arc<Received>) -> BoxFuture<'static, Action> + use<> {
         let seen = self.clone();
         let gate = Arc::clone(gate);
         move |message| {

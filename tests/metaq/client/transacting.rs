@@ -4,12 +4,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use metaq::client::{ConsumeFrom, LocalTransaction, Message, Received, TransactionProducer};
-use metaq::proto::remoting::{frame, request, response, Command, Response, Serialization};
+use metaq::proto::remoting::{Command, Response, Serialization, frame, request, response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use crate::support::{eventually, stored_record, Cluster, ScriptedServer, LIMIT};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, stored_record};
 
 /// Producers are asked at once and often.
 const EAGER: &str = "transactionTimeOut=0\ntransactionCheckInterval=100\n";

@@ -5,16 +5,16 @@ use std::sync::{Arc, Mutex};
 
 use metaq::actors::ha::FollowState;
 use metaq::env::real;
-use metaq::proto::body::{to_vec, KvTable, TopicConfig, TopicConfigSerializeWrapper};
+use metaq::proto::PhysicalOffset;
+use metaq::proto::body::{KvTable, TopicConfig, TopicConfigSerializeWrapper, to_vec};
 use metaq::proto::ha::plain::{DataHeader, REPORT_SIZE};
 use metaq::proto::remoting::requests::RegisterBrokerResponse;
-use metaq::proto::remoting::{own_request, request, Response};
-use metaq::proto::PhysicalOffset;
+use metaq::proto::remoting::{Response, own_request, request};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::replication::send_many;
-use crate::support::{bodies, eventually, free_port, set_flags, Broker, ClientService, Server, ANY};
+use crate::support::{ANY, Broker, ClientService, Server, bodies, eventually, free_port, set_flags};
 
 const FILE: usize = 16384;
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
@@ -74,8 +74,8 @@ impl Apache {
 async fn serve(mut stream: TcpStream, held: Arc<Mutex<Held>>) {
     let mut said = [0; 64];
     let read = stream.read(&mut said).await.unwrap();
-    let last = said[..read].chunks_exact(REPORT_SIZE).last().unwrap();
-    let mut at = u64::from_be_bytes(last.try_into().unwrap()) as usize;
+    let last = said[..read].as_chunks::<REPORT_SIZE>().0.last().unwrap();
+    let mut at = u64::from_be_bytes(*last) as usize;
     let Held { oldest, log } = held.lock().unwrap().clone();
     let header = |at: usize, size: usize| DataHeader { at: PhysicalOffset(at as u64), size: size as u32 }.encode();
     stream.write_all(&header(at, 0)).await.unwrap();

@@ -1,11 +1,11 @@
 //! Assignment of queues by the broker, and the modes that it follows.
 
-use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList};
-use metaq::proto::remoting::{own_request, request, response, Command, Language};
-use serde_json::{json, Value};
+use metaq::proto::body::{TopicConfig, TopicConfigList, from_slice, to_vec};
+use metaq::proto::remoting::{Command, Language, own_request, request, response};
+use serde_json::{Value, json};
 
-use super::slaves::{wait_master_registered, SLAVE};
-use crate::support::{create_group, delete_topic, eventually, update_settings, Broker, Client, Cluster};
+use super::slaves::{SLAVE, wait_master_registered};
+use crate::support::{Broker, Client, Cluster, create_group, delete_topic, eventually, update_settings};
 
 async fn create(client: &Client, topic: &str, group: &str) {
     let topics = TopicConfigList { topic_config_list: vec![TopicConfig::new(topic, 4, 6)] };

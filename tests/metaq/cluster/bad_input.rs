@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, to_vec, HeartbeatData, LockBatchRequestBody, TopicConfig, TopicConfigList};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::body::{HeartbeatData, LockBatchRequestBody, TopicConfig, TopicConfigList, from_slice, to_vec};
+use metaq::proto::remoting::{Command, own_request, request, response};
 
 /// A second is meant; a loaded machine that syncs a file meanwhile gets a few more.
 const SOON: Duration = Duration::from_secs(10);

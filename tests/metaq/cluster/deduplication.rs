@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
-use crate::support::{create_topic, delete_topic, messages, pull_command, send_command, Broker, Client};
+use crate::support::{Broker, Client, create_topic, delete_topic, messages, pull_command, send_command};
 
 async fn make_topic(client: &Client, topic: &str, attributes: &str) -> Command {
     client.ask(create_topic(topic, 4, attributes)).await

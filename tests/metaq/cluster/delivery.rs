@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use futures::future::{join, select, Either};
+use futures::future::{Either, join, select};
 use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::requests::PullHeader;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::support::{
-    bodies, create_group, eventually, heartbeat, messages, pull_command, update_settings, Broker, LIMIT,
+    Broker, LIMIT, bodies, create_group, eventually, heartbeat, messages, pull_command, update_settings,
 };
 
 #[tokio::test]

@@ -1,10 +1,10 @@
 //! What the broker answers to requests of slaves and tools about the timer, and which requests of RocketMQ it refuses.
 
 use metaq::proto::remoting::requests::ExchangeBrokerHaInfo;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::bad_input::broker_request;
-use crate::support::{create_group, eventually, Broker, Client};
+use crate::support::{Broker, Client, create_group, eventually};
 
 /// Requests of RocketMQ to a broker that metaq does not know, each answered with REQUEST_CODE_NOT_SUPPORTED: the
 /// first access control, what a master orders its slaves to do, and the rollback of Apache's RocksDB store for POP.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{to_vec, LockBatchRequestBody};
-use metaq::proto::remoting::{request, response, Command, Language};
+use metaq::proto::body::{LockBatchRequestBody, to_vec};
+use metaq::proto::remoting::{Command, Language, request, response};
 
-use crate::support::{commit_offset, query_offset, Broker, Client};
+use crate::support::{Broker, Client, commit_offset, query_offset};
 
 /// How many of the queues of `Orders` a client is given.
 async fn lock(client: &Client, id: &str, queues: i32) -> usize {

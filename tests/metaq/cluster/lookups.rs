@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use metaq::proto::message::ids;
 use metaq::proto::remoting::requests::ViewMessageById;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::Value;
 
-use crate::support::{bodies, eventually, messages, query_by_key, Broker, Client};
+use crate::support::{Broker, Client, bodies, eventually, messages, query_by_key};
 
 /// The bodies found, once the index has come as far as the key.
 async fn found(client: &Client, topic: &str, key: &str, unique_key_query: bool) -> Vec<String> {

@@ -1,9 +1,9 @@
 //! Requests that can be read and ask for what cannot be: RocketMQ's code for each, and a remark that says what is wrong.
 
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::bad_input::broker_request;
-use crate::support::{create_group, Broker};
+use crate::support::{Broker, create_group};
 
 /// Fields that differ from a request that is fine; the code of the answer and a part of its remark.
 type Row = (i32, &'static [(&'static str, &'static str)], i32, &'static str);

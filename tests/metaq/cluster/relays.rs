@@ -3,9 +3,9 @@
 use futures::future::join;
 use metaq::proto::message::properties;
 use metaq::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
-use metaq::proto::remoting::{request, Command, Language, Response};
+use metaq::proto::remoting::{Command, Language, Response, request};
 
-use crate::support::{bodies, messages, send_command, Broker};
+use crate::support::{Broker, bodies, messages, send_command};
 
 fn running_info(client: &str) -> Command {
     Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&GetConsumerRunningInfo {

@@ -6,15 +6,15 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::actors::ha::{FollowState, HaStatus};
-use metaq::proto::ha::{plain, Decoded};
-use metaq::proto::remoting::response;
 use metaq::proto::PhysicalOffset;
+use metaq::proto::ha::{Decoded, plain};
+use metaq::proto::remoting::response;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::store::support::copy_tree;
-use crate::support::{bodies, eventually, free_port, send_command, Broker};
+use crate::support::{Broker, bodies, eventually, free_port, send_command};
 
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
 /// For a master that takes sends while its slave is away.

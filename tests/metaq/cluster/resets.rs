@@ -3,15 +3,15 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{join, join3, join_all};
-use metaq::proto::body::{from_slice, GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC};
+use futures::future::{join, join_all, join3};
+use metaq::proto::body::{GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC, from_slice};
 use metaq::proto::remoting::requests::{GetConsumerStatus, ResetOffset, UpdateConsumerOffset};
-use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
+use metaq::proto::remoting::{Command, Language, Response, own_request, request, response};
 
 use super::locks::with_messages;
 use crate::support::{
-    bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command, send_command,
-    update_settings, Broker, Client,
+    Broker, Client, bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command,
+    send_command, update_settings,
 };
 
 const RESET: i32 = 21;

@@ -1,9 +1,9 @@
 //! Messages handed back.
 
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
+use metaq::proto::body::{SubscriptionGroupConfig, to_vec};
 use metaq::proto::remoting::Language;
 
-use crate::support::{bodies, create_group, send_command, Broker, Message};
+use crate::support::{Broker, Message, bodies, create_group, send_command};
 
 /// A message that always fails is delivered again and again, and is in the dead letters right after
 /// its last failure.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper, RegisterBrokerBody, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::{request, response, Command, Language, Response};
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, RegisterBrokerBody, TopicConfigSerializeWrapper, from_slice};
+use metaq::proto::remoting::{Command, Language, Response, request, response};
 
 use crate::support::{
-    bodies, commit_offset, create_topic, delete_topic, eventually, update_settings, Broker, ClientService, Cluster,
+    Broker, ClientService, Cluster, bodies, commit_offset, create_topic, delete_topic, eventually, update_settings,
 };
 
 /// From an empty cluster to a consumed message, the way a client goes: route, send, heartbeat, retry topic's route.

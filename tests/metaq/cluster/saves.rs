@@ -1,14 +1,14 @@
 //! Config files: saved before the answer, together where that is possible, and no reason to refuse what needs none.
 
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::proto::remoting::response;
 
-use crate::store::support::{failing_world, Faults};
-use crate::support::{bodies, create_topic, eventually, messages, send_command, Broker, Client};
+use crate::store::support::{Faults, failing_world};
+use crate::support::{Broker, Client, bodies, create_topic, eventually, messages, send_command};
 
 /// A broker on a disk that counts and refuses.
 async fn start() -> (Arc<Faults>, Broker, Client) {

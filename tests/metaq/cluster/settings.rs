@@ -6,10 +6,10 @@ use futures::future::join_all;
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerConfig, BrokerRole};
 use metaq::env::real;
-use metaq::proto::remoting::{request, Command, Language};
+use metaq::proto::remoting::{Command, Language, request};
 use tempfile::TempDir;
 
-use crate::support::{any_port, create_group, eventually, send_command, update_settings, Broker, Client};
+use crate::support::{Broker, Client, any_port, create_group, eventually, send_command, update_settings};
 
 async fn update(client: &Client, text: &str) -> Command {
     client.ask(update_settings(text)).await
@@ -61,7 +61,7 @@ async fn a_setting_that_cannot_be_saved_is_refused() {
 /// Deployments keep the file elsewhere and link to it, and let nobody else read it.
 #[tokio::test]
 async fn a_settings_file_behind_a_link_keeps_its_place_and_its_permissions() {
-    use std::os::unix::fs::{symlink, PermissionsExt};
+    use std::os::unix::fs::{PermissionsExt, symlink};
     let directory = TempDir::new().unwrap();
     let link = directory.path().join("broker.conf");
     let real = directory.path().join("kept/real.conf");

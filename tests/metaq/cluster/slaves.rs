@@ -4,23 +4,23 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::broker::offsets::Who;
 use metaq::broker::Effect;
+use metaq::broker::offsets::Who;
 use metaq::env::Millis;
 use metaq::proto::body::{
-    to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig,
-    TopicConfigSerializeWrapper,
+    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupConfig, TopicConfig,
+    TopicConfigSerializeWrapper, to_vec,
 };
 use metaq::proto::remoting::frame::MAX_FRAME_LEN;
 use metaq::proto::remoting::requests::{PromoteBroker, PullResponse, RegisterBrokerResponse};
-use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
+use metaq::proto::remoting::{Command, Language, Response, own_request, request, response};
 
-use super::transactions::{end, send_half, COMMIT, ROLLBACK};
+use super::transactions::{COMMIT, ROLLBACK, end, send_half};
 use crate::cli::missed::seek;
 use crate::forms::short_or_long;
 use crate::support::{
-    bodies, commit_offset, create_group, delete_topic, eventually, messages, query_offset, send_command,
-    update_settings, Broker, Client, ClientService, Cluster, Tools,
+    Broker, Client, ClientService, Cluster, Tools, bodies, commit_offset, create_group, delete_topic, eventually,
+    messages, query_offset, send_command, update_settings,
 };
 
 pub(super) const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";

@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures::future::{join, join_all};
 use metaq::config::broker::BrokerSettings;
 use metaq::env::real::process::evict;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
-use crate::support::{bodies, messages, Broker};
+use crate::support::{Broker, bodies, messages};
 
 #[tokio::test]
 async fn long_polls_on_one_thread_get_all_that_is_sent_on_others_in_order() {

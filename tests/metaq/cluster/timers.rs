@@ -1,14 +1,14 @@
 //! Messages with a time of delivery of their own.
 
-use metaq::env::{real, Env};
-use metaq::proto::message::batch::{push_item, Item};
-use metaq::proto::message::{properties, RecallHandle};
-use metaq::proto::remoting::requests::RecallMessage;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::env::{Env, real};
 use metaq::proto::PhysicalOffset;
-use metaq::store::timer::{TimerCheckpoint, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
+use metaq::proto::message::batch::{Item, push_item};
+use metaq::proto::message::{RecallHandle, properties};
+use metaq::proto::remoting::requests::RecallMessage;
+use metaq::proto::remoting::{Command, request, response};
+use metaq::store::timer::{FILE_SIZE, TimerCheckpoint, TimerLog, UNIT_SIZE, Unit, UnitLog};
 
-use crate::support::{bodies, eventually, send_command, update_settings, Broker, Message};
+use crate::support::{Broker, Message, bodies, eventually, send_command, update_settings};
 
 #[tokio::test]
 async fn a_message_comes_in_the_second_it_asks_for_and_never_early() {

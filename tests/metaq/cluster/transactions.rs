@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use metaq::proto::message::{ids, parse, properties, sys_flag, BodyCrc, Parsed};
+use metaq::proto::message::{BodyCrc, Parsed, ids, parse, properties, sys_flag};
 use metaq::proto::remoting::requests::{CheckTransactionState, EndTransaction, ResumeCheckHalfMessage};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use crate::support::{
-    bodies, delete_topic, eventually, messages, send_command, update_settings, Broker, Client, Message, Sent,
+    Broker, Client, Message, Sent, bodies, delete_topic, eventually, messages, send_command, update_settings,
 };
 
 const HALF: &str = "RMQ_SYS_TRANS_HALF_TOPIC";
@@ -26,7 +26,7 @@ pub async fn send_half(client: &Client, body: &str, key: &str) -> Sent {
 }
 
 fn position(sent: &Sent) -> i64 {
-    ids::parse_offset_message_id(&sent.message_id).unwrap().1 .0 as i64
+    ids::parse_offset_message_id(&sent.message_id).unwrap().1.0 as i64
 }
 
 fn end_command(place: (i64, i64), decision: i32, group: &str, id: Option<&str>) -> Command {

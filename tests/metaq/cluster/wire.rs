@@ -7,9 +7,9 @@ use std::io;
 use futures::future::{join, join_all};
 use metaq::env::Stream;
 use metaq::proto::remoting::requests::{GetMaxOffset, UnregisterClient};
-use metaq::proto::remoting::{frame, request, Command, Language, Serialization};
+use metaq::proto::remoting::{Command, Language, Serialization, frame, request};
 
-use crate::support::{eventually, send_command, Broker};
+use crate::support::{Broker, eventually, send_command};
 
 /// A connection without a session behind it.
 struct Raw(Box<dyn Stream>);

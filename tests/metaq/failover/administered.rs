@@ -1,7 +1,7 @@
 //! What an operator has set up lasts through a switch-over, or `cluster health` says that it would not.
 
-use crate::support::trio::{Trio, NAME};
-use crate::support::{free_address, serve, Ended, Process};
+use crate::support::trio::{NAME, Trio};
+use crate::support::{Ended, Process, free_address, serve};
 
 /// Waits until `cluster health` passes with these warnings and no others.
 #[track_caller]

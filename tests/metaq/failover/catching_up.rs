@@ -1,11 +1,11 @@
 //! Commands while a replica group is down, and what that group catches up on.
 
-use metaq::proto::remoting::{own_request, Command};
+use metaq::proto::remoting::{Command, own_request};
 use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::trio::Trio;
-use crate::support::{free_address, serve, Client, Process, Server, Tools};
+use crate::support::{Client, Process, Server, Tools, free_address, serve};
 
 const ONE_COPY: &str = "minInSyncReplicas=1";
 

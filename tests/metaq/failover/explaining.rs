@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::support::trio::Trio;
-use crate::support::{heartbeat, Client};
+use crate::support::{Client, heartbeat};
 
 /// The connections of one process, which sends its heartbeat to every member.
 async fn join(trio: &Trio) -> Vec<Client> {

@@ -10,8 +10,8 @@ use metaq::env::real;
 use metaq::proto::grpc::Status;
 
 use crate::grpc::{plain, sending};
-use crate::support::trio::{Trio, NAME};
-use crate::support::{eventually_blocking, run, LIMIT};
+use crate::support::trio::{NAME, Trio};
+use crate::support::{LIMIT, eventually_blocking, run};
 
 #[test]
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {

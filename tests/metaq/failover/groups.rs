@@ -6,8 +6,8 @@ use tempfile::TempDir;
 
 use crate::support::trio::Trio;
 use crate::support::{
-    eventually_blocking, free_address, free_port, metaq, run_command, serve, set_flags, text, HttpPort, Process,
-    Server, Tools, SMALL_FILES,
+    HttpPort, Process, SMALL_FILES, Server, Tools, eventually_blocking, free_address, free_port, metaq, run_command,
+    serve, set_flags, text,
 };
 
 const ONE_COPY: &str = "minInSyncReplicas=1";

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::support::trio::{Trio, NAME};
+use crate::support::trio::{NAME, Trio};
 
 const MESSAGES: usize = 100;
 

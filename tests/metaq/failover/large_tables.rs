@@ -2,7 +2,7 @@
 
 use crate::forms::short_or_long;
 use crate::support::put;
-use crate::support::trio::{Trio, NAME};
+use crate::support::trio::{NAME, Trio};
 
 #[test]
 #[ignore = "long tier"]

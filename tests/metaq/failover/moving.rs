@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::support::trio::{Trio, NAME};
-use crate::support::{eventually_blocking, Process};
+use crate::support::trio::{NAME, Trio};
+use crate::support::{Process, eventually_blocking};
 
 /// The master first.
 const ROLES: [[&str; 2]; 3] = [["--set", "brokerRole=SYNC_MASTER"], ["--broker-id", "1"], ["--broker-id", "2"]];

@@ -1,10 +1,10 @@
 //! What an operator sees of a cluster with failover, and does to it: commands, probes, metrics and `mqadmin`'s requests.
 
-use metaq::proto::remoting::{request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request};
+use serde_json::{Value, json};
 
-use crate::support::trio::{overview, Trio, NAME};
-use crate::support::{eventually_blocking, free_port, Client, HttpPort};
+use crate::support::trio::{NAME, Trio, overview};
+use crate::support::{Client, HttpPort, eventually_blocking, free_port};
 
 #[test]
 fn an_operator_sees_and_steers_the_group() {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::trio::{Trio, NAME};
+use crate::support::trio::{NAME, Trio};
 
 /// Returns a cluster that has one message and a changed setting, and whose nodes are all killed.
 fn lost_cluster() -> Trio {

@@ -2,8 +2,8 @@
 
 use metaq::proto::controller::{Group, Overview};
 
-use crate::released::{unpack, SETTINGS};
-use crate::support::trio::{overview, Trio, NAME};
+use crate::released::{SETTINGS, unpack};
+use crate::support::trio::{NAME, Trio, overview};
 
 #[test]
 #[ignore = "long tier"]

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use metaq::proto::remoting::response;
 
 use crate::support::trio::Trio;
-use crate::support::{free_port, send_command, Client, Process, Server, LIMIT};
+use crate::support::{Client, LIMIT, Process, Server, free_port, send_command};
 
 /// Starts a node with two replica groups.
 fn start(trio: &mut Trio, n: usize) {

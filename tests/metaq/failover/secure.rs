@@ -1,12 +1,12 @@
 //! Failover with the settings for production of docs/security.md.
 
 use metaq::env::Credentials;
-use metaq::proto::remoting::{own_request, response, Command};
+use metaq::proto::remoting::{Command, own_request, response};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use time::OffsetDateTime;
 
-use crate::support::trio::{Trio, NAME};
-use crate::support::{eventually_blocking, put, send_command, Client};
+use crate::support::trio::{NAME, Trio};
+use crate::support::{Client, eventually_blocking, put, send_command};
 
 /// A slave signs with the inner credentials, but what it relays has only the rights of the client.
 #[tokio::main(flavor = "current_thread")]

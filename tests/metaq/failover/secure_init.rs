@@ -3,10 +3,10 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::{free_port, metaq, run, set_flags, Process, Tools, SMALL_FILES};
+use crate::support::{Process, SMALL_FILES, Tools, free_port, metaq, run, set_flags};
 
 /// Runs the command in `folder`, and returns what it printed.
 #[track_caller]

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, TopicRouteData};
-use metaq::proto::remoting::{response, Command, Language};
+use metaq::proto::body::{TopicRouteData, from_slice};
+use metaq::proto::remoting::{Command, Language, response};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 use crate::support::trio::Trio;
 use crate::support::{
-    bodies, eventually, eventually_blocking, free_address, free_port, messages, pull_command, query_route, Client,
-    HttpPort,
+    Client, HttpPort, bodies, eventually, eventually_blocking, free_address, free_port, messages, pull_command,
+    query_route,
 };
 
 /// Over a new connection.

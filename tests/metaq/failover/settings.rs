@@ -1,7 +1,7 @@
 //! Promised settings belong to the replica group, and `cluster config set` works with a host down.
 
 use crate::support::eventually_blocking;
-use crate::support::trio::{overview, Trio, NAME};
+use crate::support::trio::{NAME, Trio, overview};
 
 /// With the default levels, the first is a second.
 const LEVELS: &str = "messageDelayLevel=1h 1s";

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::support::trio::{Trio, NAME};
-use crate::support::{eventually_blocking, free_address, serve, set_flags, text, Process, Tools};
+use crate::support::trio::{NAME, Trio};
+use crate::support::{Process, Tools, eventually_blocking, free_address, serve, set_flags, text};
 
 /// Segments go as soon as they are full.
 const EXPIRING: [&str; 4] = [

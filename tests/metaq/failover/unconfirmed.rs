@@ -1,10 +1,10 @@
 //! Changes of users while members do not respond.
 
 use metaq::env::Credentials;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use crate::support::trio::Trio;
-use crate::support::{eventually_blocking, put, Client, Process, Server, Tools};
+use crate::support::{Client, Process, Server, Tools, eventually_blocking, put};
 
 const SECRET: &str = "of the admin";
 

@@ -1,9 +1,9 @@
 //! Back-checks and the warnings about undelivered messages, through relays and elections.
 
 use crate::cli::missed::seek;
-use crate::cluster::transactions::{answer_back_check, back_checks, member, send_half, UNKNOWN};
+use crate::cluster::transactions::{UNKNOWN, answer_back_check, back_checks, member, send_half};
 use crate::support::trio::Trio;
-use crate::support::{eventually, eventually_blocking, send_command, Client};
+use crate::support::{Client, eventually, eventually_blocking, send_command};
 
 async fn warns(client: &Client, what: &str) {
     eventually(async || client.runtime_info().await.values().any(|value| value.contains(what))).await;

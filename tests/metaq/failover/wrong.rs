@@ -2,8 +2,8 @@
 
 use std::net::TcpListener;
 
-use crate::support::trio::{overview, Trio};
-use crate::support::{eventually_blocking, Process};
+use crate::support::trio::{Trio, overview};
+use crate::support::{Process, eventually_blocking};
 
 #[track_caller]
 fn says(process: &mut Process, cause: &str, way_out: &str) {

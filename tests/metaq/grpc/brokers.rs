@@ -1,11 +1,11 @@
 //! One port for several brokers.
 
 use metaq::proto::grpc::kinds::{address_scheme, permission};
-use metaq::proto::message::record::{parse, BodyCrc, Parsed};
+use metaq::proto::message::record::{BodyCrc, Parsed, parse};
 use metaq::proto::remoting::Response;
 
 use super::*;
-use crate::support::{update_settings, ScriptedServer};
+use crate::support::{ScriptedServer, update_settings};
 
 fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> {
     queues.into_iter().map(|queue| (queue.broker.unwrap().name, queue.id)).collect()

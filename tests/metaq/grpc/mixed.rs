@@ -2,11 +2,11 @@
 
 use futures::future::join_all;
 use metaq::client::{Action, ConsumeFrom};
-use metaq::proto::body::{from_slice, HeartbeatData, MessageModel};
+use metaq::proto::body::{HeartbeatData, MessageModel, from_slice};
 use metaq::proto::remoting::Language;
 
 use super::*;
-use crate::support::{self, commit_offset, Server};
+use crate::support::{self, Server, commit_offset};
 
 async fn text_of(client: &Client, code: i32) -> String {
     String::from_utf8(client.ask(Command::request(code).with("consumerGroup", GROUP)).await.body).unwrap()

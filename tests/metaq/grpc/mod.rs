@@ -20,12 +20,12 @@ use std::time::Duration;
 
 use metaq::client::grpc::{Channel, Telemetry};
 use metaq::env::Credentials;
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
+use metaq::proto::body::{SubscriptionGroupConfig, to_vec};
 use metaq::proto::grpc::kinds::{client_type, message_type, resolution};
 use metaq::proto::grpc::{Broker as RouteBroker, *};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
-use crate::support::{create_group, create_topic, eventually, free_port, Broker, Client, Cluster, LIMIT};
+use crate::support::{Broker, Client, Cluster, LIMIT, create_group, create_topic, eventually, free_port};
 
 const TOPIC: &str = "Orders";
 const GROUP: &str = "cg";
@@ -74,11 +74,7 @@ impl Scene {
 
     /// The name of the last broker that has the topics.
     fn holder(&self) -> &'static str {
-        if self.topics == Topics::Local {
-            "broker-a"
-        } else {
-            "broker-b"
-        }
+        if self.topics == Topics::Local { "broker-a" } else { "broker-b" }
     }
 
     /// A remoting connection to that broker.

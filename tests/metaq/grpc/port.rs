@@ -5,7 +5,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::*;
-use crate::support::{serve, Process, ANY};
+use crate::support::{ANY, Process, serve};
 
 #[tokio::test]
 async fn up_names_its_port_before_it_is_ready_and_a_taken_one_stops_the_start() {

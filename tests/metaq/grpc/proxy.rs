@@ -6,7 +6,7 @@ use metaq::proto::body::{MessageRequestMode, SetMessageRequestModeRequestBody};
 use metaq::proto::remoting::response;
 
 use super::*;
-use crate::support::{Server, ANY};
+use crate::support::{ANY, Server};
 
 fn with(message: Message, properties: &[(&str, &str)]) -> Message {
     let user_properties = properties.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();

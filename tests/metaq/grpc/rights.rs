@@ -2,7 +2,7 @@
 
 use futures::future::join;
 use metaq::client::grpc::GrpcError;
-use metaq::proto::grpc::code::{transport, OK, UNAUTHORIZED};
+use metaq::proto::grpc::code::{OK, UNAUTHORIZED, transport};
 use serde_json::json;
 
 use super::*;

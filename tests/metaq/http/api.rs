@@ -1,8 +1,8 @@
 //! The JSON API.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use crate::support::{eventually_blocking, Process, Server, ANY};
+use crate::support::{ANY, Process, Server, eventually_blocking};
 
 #[test]
 fn a_topic_is_created_used_and_deleted() {

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
 use super::safety::basic;
-use crate::support::{eventually_blocking, put, set_flags, HttpPort, Process, Server, ANY};
+use crate::support::{ANY, HttpPort, Process, Server, eventually_blocking, put, set_flags};
 
 #[tokio::test]
 async fn the_address_in_an_id_is_used_only_if_it_is_a_brokers() {

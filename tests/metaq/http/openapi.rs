@@ -1,6 +1,6 @@
 //! The OpenAPI description has every route. CI's stage `openapi` validates the responses that `released.rs` records.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::support::{HttpPort, Server};
 

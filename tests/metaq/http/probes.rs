@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use tempfile::TempDir;
 
-use crate::support::{eventually_blocking, run, serve, Process, Server, ANY};
+use crate::support::{ANY, Process, Server, eventually_blocking, run, serve};
 
 /// The sum of a metric's series that have these labels.
 fn sum(text: &str, name: &str, labels: &[&str]) -> f64 {

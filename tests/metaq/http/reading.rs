@@ -2,11 +2,11 @@
 
 use metaq::client::{Client, Message};
 use metaq::env::real;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::forms::short_or_long;
-use crate::support::{eventually_blocking, put, Process, Server};
+use crate::support::{Process, Server, eventually_blocking, put};
 
 const LETTERS: &str = "%DLQ%g";
 const BROWSE: &str = "/topics/%25DLQ%25g/messages";

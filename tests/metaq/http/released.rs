@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use metaq::proto::remoting::{request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::openapi::Description;
-use crate::released::{unpack, SETTINGS};
+use crate::released::{SETTINGS, unpack};
 use crate::support::trio::Trio;
-use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Peer, Process, Server, Tools, ANY};
+use crate::support::{ANY, Ended, HttpPort, Peer, Process, Server, Tools, eventually_blocking, set_flags};
 
 /// The ends of the paths whose content is data, free text, or depends on the machine.
 const FREE: [&str; 6] = ["$.notes", "$.hints", "[].old", "[].new", "[].sentences[].values", "groups[].sentence.values"];

@@ -1,9 +1,9 @@
 //! Who may do what over HTTP.
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use tempfile::TempDir;
 
-use crate::support::{set_flags, HttpPort, Process, Server, ANY};
+use crate::support::{ANY, HttpPort, Process, Server, set_flags};
 
 const CREATE: (&str, &str) = ("POST /api/v1/topics", r#"{"topic":"T"}"#);
 

@@ -6,7 +6,7 @@ use futures::future::join;
 use metaq::proto::body::{ConsumeType, ConsumerData};
 
 use super::*;
-use crate::support::{bodies, create_topic, eventually, send_command, Broker};
+use crate::support::{Broker, bodies, create_topic, eventually, send_command};
 
 const HOUR: u64 = 3_600_000;
 /// No message counts as recent, so a new group does not read a queue from its beginning unasked.

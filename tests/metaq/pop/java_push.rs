@@ -4,7 +4,7 @@ use metaq::proto::remoting::{Language, Response};
 use serde_json::json;
 
 use super::*;
-use crate::support::{bodies, eventually, Broker, Server};
+use crate::support::{Broker, Server, bodies, eventually};
 
 /// Makes the client tell this `maxReconsumeTimes`, in a body like Java's, whose table has objects as keys.
 fn set_limit(client: &Client, limit: i32) {

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::released::unpack;
 use crate::support::{
-    bodies, create_group, create_topic, eventually, lite, pull_command, send_command, Broker, Client,
+    Broker, Client, bodies, create_group, create_topic, eventually, lite, pull_command, send_command,
 };
 
 const FILES: &str =

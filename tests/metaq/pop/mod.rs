@@ -8,10 +8,10 @@ mod state;
 
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, to_vec, ConsumeStats, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{ConsumeStats, SubscriptionGroupConfig, from_slice, to_vec};
+use metaq::proto::remoting::{Command, request, response};
 
-use crate::support::{create_group, messages, Client, Message};
+use crate::support::{Client, Message, create_group, messages};
 
 const TOPIC: &str = "Orders";
 const GROUP: &str = "cg";

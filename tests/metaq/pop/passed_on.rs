@@ -1,7 +1,7 @@
 //! Messages that another group has failed: retries that a listener sends on, and dead letters that a group watches.
 
 use super::*;
-use crate::support::{eventually, send_command, Server};
+use crate::support::{Server, eventually, send_command};
 
 fn pop_from(topic: &str, invisible_ms: u64, poll_ms: u64) -> Command {
     let mut command = pop(1, invisible_ms, poll_ms);

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use super::*;
 use crate::released::unpack;
 use crate::store::support::failing_world;
-use crate::support::{bodies, eventually, Broker};
+use crate::support::{Broker, bodies, eventually};
 
 const HOUR: u64 = 3_600_000;
 

@@ -3,18 +3,18 @@
 use std::net::SocketAddr;
 
 use metaq::client::grpc::Channel;
-use metaq::env::{real, Credentials};
+use metaq::env::{Credentials, real};
 use metaq::proto::grpc::code::{OK, UNAUTHORIZED};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::members::{nameserver, slave_of};
-use super::{about_user, policy, protected, User, INNER, LONG, PROTECTED};
+use super::{INNER, LONG, PROTECTED, User, about_user, policy, protected};
 use crate::grpc::{plain, sending};
 use crate::support::trio::Trio;
-use crate::support::{eventually, free_port, put, send_command, Broker, Client, Cluster};
+use crate::support::{Broker, Client, Cluster, eventually, free_port, put, send_command};
 
 /// An address that leads one connection to `server`, which sees it come from 127.0.0.`host`.
 async fn from(host: u8, server: SocketAddr) -> SocketAddr {

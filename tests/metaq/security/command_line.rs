@@ -2,7 +2,7 @@
 
 use tempfile::TempDir;
 
-use crate::support::{metaq, put, run, run_command, serve, text, Process};
+use crate::support::{Process, metaq, put, run, run_command, serve, text};
 
 /// Runs command lines with a file of contexts of its own.
 struct Shell(TempDir);
@@ -88,9 +88,11 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
 
     let ended = server.end(libc::SIGTERM);
     assert!(ended.lines_with("refused a request").any(|line| line.contains("billing") && line.contains("127.0.0.1:")));
-    assert!(ended
-        .lines_with("administrative change")
-        .any(|line| line.contains("admin") && line.contains("Allow Sub on Group:billing")));
+    assert!(
+        ended
+            .lines_with("administrative change")
+            .any(|line| line.contains("admin") && line.contains("Allow Sub on Group:billing"))
+    );
     let admin = std::fs::read_to_string(data.path().join("secrets/admin")).unwrap();
     for secret in [secret, rotated, admin].map(|secret| secret.trim().to_owned()) {
         assert!(secret.len() == 32 && !ended.says(&secret) && !settings.contains(&secret));

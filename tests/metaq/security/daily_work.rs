@@ -5,7 +5,7 @@ use tempfile::TempDir;
 use super::teams::Site;
 use super::*;
 use crate::support::{
-    commit_offset, eventually_blocking, messages, pull_command, send_command, serve, set_flags, Ended, Peer, Server,
+    Ended, Peer, Server, commit_offset, eventually_blocking, messages, pull_command, send_command, serve, set_flags,
 };
 
 /// The grants of docs/teams.md, without `metaq` and the shell's quotes.

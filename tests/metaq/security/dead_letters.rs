@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use metaq::client::grpc::Channel;
-use metaq::proto::grpc::{code, QueryAssignmentRequest, Resource};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::grpc::{QueryAssignmentRequest, Resource, code};
+use metaq::proto::remoting::{Command, request, response};
 use tempfile::TempDir;
 
-use super::{protected, User, LONG};
-use crate::support::{free_port, messages, pull_command, put, send_command, Broker};
+use super::{LONG, User, protected};
+use crate::support::{Broker, free_port, messages, pull_command, put, send_command};
 
 const DEAD: &str = "%DLQ%payroll";
 

@@ -3,14 +3,14 @@
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
-use metaq::env::{real, Credentials};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::env::{Credentials, real};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::tls::Authority;
-use super::{about_user, policy, protected, User, INNER, LONG, PROTECTED};
-use crate::support::{eventually, pull_command, put, query_route, send_command, Broker, Client};
+use super::{INNER, LONG, PROTECTED, User, about_user, policy, protected};
+use crate::support::{Broker, Client, eventually, pull_command, put, query_route, send_command};
 
 /// Returns it with the line by which brokers find it.
 pub(super) async fn nameserver(data: &TempDir, settings: &str) -> (NameServerHandle, String) {
@@ -113,12 +113,14 @@ async fn a_slave_has_each_change_of_users_when_it_is_acknowledged() {
         billing.refused(pull_command("g", "Orders", 0, LONG), "Sub on Topic:Orders").await;
     }
     slave.stop().await;
-    assert!(admin
-        .get(policy("billing", &["Allow Sub *"]))
-        .await
-        .remark
-        .unwrap()
-        .contains("not yet at the slaves with id 1"));
+    assert!(
+        admin
+            .get(policy("billing", &["Allow Sub *"]))
+            .await
+            .remark
+            .unwrap()
+            .contains("not yet at the slaves with id 1")
+    );
 }
 
 #[tokio::test]

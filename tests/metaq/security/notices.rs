@@ -1,16 +1,16 @@
 //! What servers tell their operators about their own protection.
 
-use metaq::env::{real, Credentials};
-use metaq::proto::remoting::{request, Command};
 use metaq::Embedded;
+use metaq::env::{Credentials, real};
+use metaq::proto::remoting::{Command, request};
 use rcgen::{CertificateParams, KeyPair};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use time::{Duration, OffsetDateTime};
 
 use super::tls::{serving, vector};
-use super::{about_user, policy, protected, User, INNER, PROTECTED};
-use crate::support::{put, send_command, Broker, Client, Server};
+use super::{INNER, PROTECTED, User, about_user, policy, protected};
+use crate::support::{Broker, Client, Server, put, send_command};
 
 /// `metaq up` with `settings`, `key=value` a line.
 fn start(settings: &str) -> Server {

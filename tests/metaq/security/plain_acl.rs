@@ -6,8 +6,8 @@ use metaq::proto::remoting::{request, response};
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::{about_user, User, PROTECTED};
-use crate::support::{delete_topic, eventually, pull_command, put, run, send_command, Broker, Client, Process};
+use super::{PROTECTED, User, about_user};
+use crate::support::{Broker, Client, Process, delete_topic, eventually, pull_command, put, run, send_command};
 
 const FILE: &str = "\
 globalWhiteRemoteAddresses:

@@ -4,7 +4,7 @@ use tempfile::TempDir;
 
 use super::teams::Site;
 use super::*;
-use crate::support::{eventually_blocking, set_flags, Server};
+use crate::support::{Server, eventually_blocking, set_flags};
 
 #[test]
 fn each_change_is_recorded_with_its_values_and_no_secret() {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::json;
 
-use super::{about_user, policy, protected, User, LONG};
+use super::{LONG, User, about_user, policy, protected};
 use crate::support::{bodies, eventually, heartbeat, messages, pull_command, send_command};
 
 /// A request with every field that any handler asks for.

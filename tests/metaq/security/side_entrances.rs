@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use metaq::proto::message::ids;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
-use super::{protected, User, LONG};
-use crate::support::{eventually, heartbeat, messages, producer_heartbeat, pull_command, send_command, Broker};
+use super::{LONG, User, protected};
+use crate::support::{Broker, eventually, heartbeat, messages, producer_heartbeat, pull_command, send_command};
 
 /// `mallory` may do everything with the topic `Own` and the group `own`.
 async fn with_mallory(settings: &str) -> (Broker, User, User) {
@@ -16,7 +16,7 @@ async fn with_mallory(settings: &str) -> (Broker, User, User) {
 }
 
 fn position(sent: &Command) -> u64 {
-    ids::parse_offset_message_id(sent.ext("msgId").unwrap()).unwrap().1 .0
+    ids::parse_offset_message_id(sent.ext("msgId").unwrap()).unwrap().1.0
 }
 
 fn view(position: u64) -> Command {

@@ -7,8 +7,8 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::support::{
-    create_topic, delete_topic, encoded, eventually, eventually_blocking, put, send_command, serve, set_flags,
-    under_ulimit, Ended, Peer, Server,
+    Ended, Peer, Server, create_topic, delete_topic, encoded, eventually, eventually_blocking, put, send_command,
+    serve, set_flags, under_ulimit,
 };
 
 /// `metaq up` with access control, and the files of its users' secrets.

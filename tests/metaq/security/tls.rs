@@ -5,15 +5,15 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
-use metaq::client::{Client, ClientOptions, ConsumeFrom, Message, TlsOptions};
-use metaq::env::{real, Credentials};
-use metaq::proto::remoting::{frame, response, Command, Serialization};
 use metaq::Embedded;
+use metaq::client::{Client, ClientOptions, ConsumeFrom, Message, TlsOptions};
+use metaq::env::{Credentials, real};
+use metaq::proto::remoting::{Command, Serialization, frame, response};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
-use super::{protected, LONG};
-use crate::support::{eventually, put, send_command, ANY_DISK_SPACE};
+use super::{LONG, protected};
+use crate::support::{ANY_DISK_SPACE, eventually, put, send_command};
 
 /// A CA, whose certificate is in a file.
 pub(super) struct Authority<'a> {

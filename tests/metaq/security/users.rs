@@ -2,10 +2,10 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use metaq::proto::remoting::{own_request, request, response, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, own_request, request, response};
+use serde_json::{Value, json};
 
-use super::{about_user, policy, protected, User, INNER};
+use super::{INNER, User, about_user, policy, protected};
 use crate::support::send_command;
 
 async fn read(user: &User, command: Command) -> Value {

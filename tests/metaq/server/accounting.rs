@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::remoting::{own_request, request, response, Command, Language};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, Language, own_request, request, response};
+use serde_json::{Value, json};
 
 use crate::store::support::copy_tree;
 use crate::support::{
-    commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, machine, messages, next_offset,
-    pull_command, query_offset, send_command, update_settings, Broker, Client, Cluster, Message, Tools,
+    Broker, Client, Cluster, Message, Tools, commit_offset, create_group, create_topic, delete_topic, eventually,
+    heartbeat_of, machine, messages, next_offset, pull_command, query_offset, send_command, update_settings,
 };
 
 /// No queue with a message is young.

@@ -2,18 +2,18 @@
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
+use metaq::actors::net::{ConnectionHandle, Output, Service, connect};
 use metaq::env::real;
-use metaq::proto::remoting::{response, Command, Head, RawFrame, Serialization};
+use metaq::proto::remoting::{Command, Head, RawFrame, Serialization, response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::support::{eventually, pull_command, Broker, LIMIT};
+use crate::support::{Broker, LIMIT, eventually, pull_command};
 
 /// Regression test: port scans leaked a thread each. Connections that say nothing, or not enough for a frame, are closed after the
 /// idle time, and others go on.

@@ -8,11 +8,11 @@ use std::time::{Duration, SystemTime};
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::env::real;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use metaq::store::OpenError;
 use tempfile::TempDir;
 
-use crate::support::{any_port, broker_settings, commit_offset, put, text, Client, LIMIT};
+use crate::support::{Client, LIMIT, any_port, broker_settings, commit_offset, put, text};
 
 mod checks;
 mod locks;

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::requests::{QueryConsumerOffset, UpdateConsumerOffset};
-use metaq::proto::remoting::{request, response, Command, Response};
+use metaq::proto::remoting::{Command, Response, request, response};
 
 use crate::support::{
-    commit_offset, create_group, create_topic, delete_topic, eventually, heartbeat_of, next_offset, pull_command, put,
-    query_offset, set_flags, Broker, Client, Cluster, ScriptedServer, Server, Tools, LIMIT,
+    Broker, Client, Cluster, LIMIT, ScriptedServer, Server, Tools, commit_offset, create_group, create_topic,
+    delete_topic, eventually, heartbeat_of, next_offset, pull_command, put, query_offset, set_flags,
 };
 
 /// No queue with a message is young.

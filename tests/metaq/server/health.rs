@@ -11,7 +11,7 @@ use metaq::env::Env;
 use serde_json::Value;
 
 use crate::store::support::failing_world;
-use crate::support::{eventually, Broker, Server, Tools};
+use crate::support::{Broker, Server, Tools, eventually};
 
 /// A broker in this process, on a disk that is half full.
 async fn start_broker(nameserver: &Server, settings: &str) -> Broker {

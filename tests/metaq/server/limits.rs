@@ -8,7 +8,7 @@ mod unpacking;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use crate::support::{free_port, serve, set_flags, under_ulimit, Server};
+use crate::support::{Server, free_port, serve, set_flags, under_ulimit};
 
 /// `metaq up` under a hard limit of open files, with all three ports of its broker, and `settings`, each `key=value`.
 fn start(data: &Path, open_files: u32, settings: &[&str]) -> Server {

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use metaq::client::Message as Outgoing;
 use metaq::env::Millis;
-use metaq::proto::message::batch::{push_item, Item};
+use metaq::proto::message::batch::{Item, push_item};
 use metaq::proto::remoting::requests::{PullHeader, QueryMessage};
-use metaq::proto::remoting::{request, response, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request, response};
+use serde_json::{Value, json};
 
 use crate::support::{
-    bodies, commit_offset, delete_topic, eventually, heartbeat, messages, pull_command, send_command, Broker, Client,
-    Cluster, Server, Tools,
+    Broker, Client, Cluster, Server, Tools, bodies, commit_offset, delete_topic, eventually, heartbeat, messages,
+    pull_command, send_command,
 };
 
 /// Adds a topic to the `topics.json` of a stopped broker, as another broker would have stored it.

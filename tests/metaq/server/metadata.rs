@@ -6,11 +6,11 @@ use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::real;
 use metaq::proto::remoting::requests::{GetKvConfig, PutKvConfig};
-use metaq::proto::remoting::{request, Command, Language};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, Language, request};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::{any_port, bodies, eventually, Broker, Client, Cluster};
+use crate::support::{Broker, Client, Cluster, any_port, bodies, eventually};
 
 const TEXT: &str = "Bestellungen für 订单 🚀 \u{7f} \"'\\";
 

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use crate::released::{unpack, SETTINGS};
-use crate::support::{set_flags, Server};
+use crate::released::{SETTINGS, unpack};
+use crate::support::{Server, set_flags};
 
 fn start(data: &Path) -> Server {
     let rare_saves = ["flushConsumerOffsetInterval=600000", "flushDelayOffsetInterval=600000"];

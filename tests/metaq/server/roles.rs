@@ -5,7 +5,7 @@ mod promotions;
 mod running;
 mod signals;
 
-use crate::support::{update_settings, Client};
+use crate::support::{Client, update_settings};
 
 /// The response's remark.
 async fn update(client: &Client, text: &str) -> Option<String> {

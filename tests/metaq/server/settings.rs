@@ -10,7 +10,7 @@ mod requests;
 
 use tempfile::TempDir;
 
-use crate::support::{metaq, put, run_command, Ended};
+use crate::support::{Ended, metaq, put, run_command};
 
 /// `metaq SERVER -p -c FILE` on a file with these bytes.
 fn printed(server: &str, content: impl AsRef<[u8]>, more: &[&str]) -> Ended {

@@ -5,13 +5,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::proto::remoting::requests::PullHeader;
-use metaq::proto::remoting::{request, response, Command, Language};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, Language, request, response};
+use serde_json::{Value, json};
 
 use crate::store::support::failing_world;
 use crate::support::{
-    bodies, commit_offset, create_group, create_topic, delete_topic, encoded, eventually, heartbeat, messages,
-    next_offset, pull_command, send_command, Broker, Client, Peer,
+    Broker, Client, Peer, bodies, commit_offset, create_group, create_topic, delete_topic, encoded, eventually,
+    heartbeat, messages, next_offset, pull_command, send_command,
 };
 
 /// A pull of `Orders` by the Java push consumer of the group `cg`: it commits, and brings no expression.

@@ -1,17 +1,17 @@
 //! The store and its disk, below a running broker.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{join, join_all, FutureExt};
+use futures::future::{FutureExt, join, join_all};
 use metaq::proto::remoting::requests::ViewMessageById;
-use metaq::proto::remoting::{request, response, Command, Language};
+use metaq::proto::remoting::{Command, Language, request, response};
 
 use crate::store::support::failing_world;
 use crate::support::{
-    bodies, commit_offset, eventually, messages, pull_command, query_by_key, query_offset, send_command, Broker,
-    Client, LIMIT,
+    Broker, Client, LIMIT, bodies, commit_offset, eventually, messages, pull_command, query_by_key, query_offset,
+    send_command,
 };
 
 /// Asks until the index has come as far as the key.

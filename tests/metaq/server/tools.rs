@@ -9,7 +9,7 @@ mod new_topics;
 mod slaves;
 mod times;
 
-use crate::support::{free_address, set_flags, Args, Server};
+use crate::support::{Args, Server, free_address, set_flags};
 
 /// A NameServer that serves order configurations, for the brokers that a test adds.
 fn start_site() -> Server {

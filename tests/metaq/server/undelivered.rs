@@ -6,12 +6,12 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{SubscriptionGroupConfig, to_vec};
+use metaq::proto::remoting::{Command, request};
 
 use crate::cluster::transactions::{member, send_half};
 use crate::store::support::failing_world;
-use crate::support::{create_group, create_topic, delete_topic, eventually, send_command, Broker, Cluster, Tools};
+use crate::support::{Broker, Cluster, Tools, create_group, create_topic, delete_topic, eventually, send_command};
 
 /// A row of the table in docs/monitoring.md.
 struct Way {
@@ -125,11 +125,13 @@ async fn a_given_up_transaction_is_reported_until_it_is_decided() {
     send_half(&sender, "b", "K2").await;
     let warning = |count| format!("transactions were given up, and are undecided: {count}; see `metaq txn list`");
     reports(&broker, &warning(2), 2).await;
-    assert!(broker
-        .handle()
-        .metrics()
-        .lines()
-        .any(|it| it.starts_with("metaq_given_up_messages_total") && it.ends_with(" 2")));
+    assert!(
+        broker
+            .handle()
+            .metrics()
+            .lines()
+            .any(|it| it.starts_with("metaq_given_up_messages_total") && it.ends_with(" 2"))
+    );
 
     let broker = broker.restarted().await;
     broker.handle().registered().await;

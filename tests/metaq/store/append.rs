@@ -1,14 +1,14 @@
 //! Appending, syncing and reading back.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use metaq::env::Millis;
 use metaq::proto::message::encode_record;
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::{AppendBatch, Boundary, EntryForFilter, FlushMode, Portion, ReadLimits, ReadStatus, StoreError};
 
-use super::support::{message, World, SEGMENT, START};
+use super::support::{SEGMENT, START, World, message};
 
 #[tokio::test]
 async fn what_is_sent_is_read_in_order() {

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use metaq::env::Millis;
 use metaq::proto::message::DelayLevels;
-use metaq::store::check::{check_store, CheckOptions, CheckReport};
-use metaq::store::index::IndexGeometry;
 use metaq::store::FlushMode;
+use metaq::store::check::{CheckOptions, CheckReport, check_store};
+use metaq::store::index::IndexGeometry;
 
 use super::mini_store::mini_store;
-use super::support::{message, Running, World, START};
+use super::support::{Running, START, World, message};
 
 pub(super) fn check(world: &World) -> CheckReport {
     let options = CheckOptions {

@@ -1,8 +1,8 @@
 //! Records that are not as they were written any more, and their repair.
 
 use std::os::unix::fs::FileExt;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use metaq::proto::message::record::{
     BODY_CRC_AT, FLAG_AT, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_OFFSET_AT, TOTAL_SIZE_AT,
@@ -10,7 +10,7 @@ use metaq::proto::message::record::{
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::{FlushMode, ReadLimits, StoreError};
 
-use super::support::{overwrite, Running, World, FIRST_SEGMENT, START};
+use super::support::{FIRST_SEGMENT, Running, START, World, overwrite};
 
 /// A store that was closed with five messages in it, and where they lie.
 async fn closed(world: &World) -> Vec<u64> {
@@ -156,7 +156,7 @@ async fn damage_does_not_end_the_log() {
     running.sync().await.unwrap();
     let places = running.offsets("T", 0);
     drop(running);
-    rot(&world, places[2].0 .0 + 100);
+    rot(&world, places[2].0.0 + 100);
     let running = world.open().await;
     assert_eq!(running.firsts("T", 0), [0, 1, 3, 4, 5]);
 }
@@ -173,7 +173,7 @@ async fn damage_among_records_of_one_time_does_not_end_the_log() {
     running.maintain(START + 2_000).await;
     let places = running.offsets("T", 0);
     drop(running);
-    rot(&world, places[2].0 .0 + 100);
+    rot(&world, places[2].0.0 + 100);
     assert_eq!(world.open().await.firsts("T", 0), [0, 1, 3, 4]);
 }
 

@@ -2,9 +2,9 @@
 
 use metaq::env::Millis;
 use metaq::store::deduplication::Repeated;
-use metaq::store::{deduplication, AppendBatch, Deduplication, FlushMode, Stored, UniqueSend};
+use metaq::store::{AppendBatch, Deduplication, FlushMode, Stored, UniqueSend, deduplication};
 
-use super::support::{message, Dice, Running, World, START};
+use super::support::{Dice, Running, START, World, message};
 
 const WINDOW_MS: i64 = 10_000;
 const KEYS_MAX: usize = 6;
@@ -36,11 +36,7 @@ impl Model {
 }
 
 fn window_of(topic: &str) -> i64 {
-    if TOPICS.contains(&topic) {
-        WINDOW_MS
-    } else {
-        0
-    }
+    if TOPICS.contains(&topic) { WINDOW_MS } else { 0 }
 }
 
 async fn open(world: &World) -> Running {

@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use metaq::proto::body::ExpiredQueues;
-use metaq::store::check::Severity;
 use metaq::store::FlushMode;
+use metaq::store::check::Severity;
 
 use super::check::check;
-use super::support::{overwrite, Running, World, FIRST_SEGMENT, START};
+use super::support::{FIRST_SEGMENT, Running, START, World, overwrite};
 
 async fn send(running: &mut Running, topic: &str, queue_id: i32, bodies: std::ops::Range<u8>) {
     for n in bodies {

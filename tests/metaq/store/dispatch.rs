@@ -6,7 +6,7 @@ use metaq::env::{Millis, OpenMode};
 use metaq::store::checkpoint::Checkpoint;
 use metaq::store::{Dispatched, FlushMode};
 
-use super::support::{message, Running, World, SEGMENT, START};
+use super::support::{Running, SEGMENT, START, World, message};
 
 async fn send(running: &mut Running, topic: &str, key: &str, body: &[u8]) {
     let properties = format!("KEYS\u{1}{key}\u{2}");
@@ -136,7 +136,7 @@ async fn keys_behind_a_damaged_record_are_found() {
         send(&mut running, "T", &format!("k{n}"), &[n]).await;
     }
     let segment = world.env().disk.open(&world.path(&format!("commitlog/{:020}", 0)), OpenMode::Write).unwrap();
-    segment.write_at(running.offsets("T", 0)[1].0 .0 + 4, b"rot!").unwrap();
+    segment.write_at(running.offsets("T", 0)[1].0.0 + 4, b"rot!").unwrap();
     drain(&mut running);
     assert_eq!(running.query("T", "k2"), [[2]]);
 }

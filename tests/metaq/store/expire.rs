@@ -6,7 +6,7 @@ use metaq::proto::PhysicalOffset;
 use metaq::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings};
 use metaq::store::{FlushMode, ReadStatus, StoreError};
 
-use super::support::{Running, World, SEGMENT, START};
+use super::support::{Running, SEGMENT, START, World};
 
 /// A store with messages 0.. of 50 bytes in queue 0, and one old message in queue 1.
 async fn filled(world: &World, messages: u8) -> Running {
@@ -35,7 +35,7 @@ async fn only_the_oldest_segments_go_and_queues_follow() {
     let kept = running.offsets("T", 0);
     assert_eq!(kept.len() as u64, 200 - first);
     assert!(kept.iter().all(|(physical, _)| *physical >= min));
-    assert_eq!(kept[0].1 .0, first, "the first living one is the minimum");
+    assert_eq!(kept[0].1.0, first, "the first living one is the minimum");
     assert_eq!(running.read("T", 0, first - 1, &mut Vec::new()).status, ReadStatus::OffsetTooSmall);
     // Nothing is left of queue 1, but its offsets go on.
     assert_eq!(running.range("T", 1), (1, 1));

@@ -13,8 +13,8 @@
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use metaq::env::{Disk, Millis, OpenMode};
 use metaq::proto::message::encode::blank;
@@ -22,10 +22,10 @@ use metaq::proto::message::record::{BLANK_SIZE, MAGIC_AT, QUEUE_OFFSET_AT};
 use metaq::proto::message::{encode_record, hash, patch_offsets};
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::checkpoint::Checkpoint;
-use metaq::store::{open, OpenError, Opened, QueueEntry, RecoveryReport, Repair, StoreOptions, CQ_UNIT_SIZE};
+use metaq::store::{CQ_UNIT_SIZE, OpenError, Opened, QueueEntry, RecoveryReport, Repair, StoreOptions, open};
 
-use super::support::{message, Faults, Running, TestClock, TestDisk, START};
-use crate::mem_disk::{now, MemDisk};
+use super::support::{Faults, Running, START, TestClock, TestDisk, message};
+use crate::mem_disk::{MemDisk, now};
 
 const ROOT: &str = "/store";
 const UNIT: u64 = CQ_UNIT_SIZE as u64;

@@ -5,7 +5,7 @@ use std::path::Path;
 use metaq::env::Millis;
 use metaq::store::FlushMode;
 
-use super::support::{copy_tree, Running, World, START};
+use super::support::{Running, START, World, copy_tree};
 
 const RETRY_GROUP: usize = 121;
 

@@ -1,9 +1,9 @@
 //! A log that is cut, and what is kept of its end.
 
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::store::{parked, FlushMode};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::store::{FlushMode, parked};
 
-use super::support::{message, World};
+use super::support::{World, message};
 
 /// Two queues, three segments, and records between them that stand in no queue.
 #[tokio::test]

@@ -6,11 +6,11 @@ use std::path::Path;
 
 use metaq::env::Millis;
 use metaq::proto::PhysicalOffset;
-use metaq::store::timer::{TimerCheckpoint, TimerLog, Unit, UnitLog, UnitPosition, FILE_SIZE, UNIT_SIZE};
+use metaq::store::timer::{FILE_SIZE, TimerCheckpoint, TimerLog, UNIT_SIZE, Unit, UnitLog, UnitPosition};
 use metaq::store::{FlushMode, StoreError};
 
 use super::folder::Folder;
-use super::support::{message, Dice, Running, World, START};
+use super::support::{Dice, Running, START, World, message};
 use crate::forms::short_or_long;
 use crate::mem_disk::{MemDisk, Op};
 

@@ -2,11 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::QueueOffset;
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::store::{AppendBatch, FlushMode, ReadLimits};
 
-use super::support::{message, overwrite, World, FIRST_SEGMENT};
+use super::support::{FIRST_SEGMENT, World, message, overwrite};
 
 /// Reads of the file fail here, so whatever is read came through the mapping.
 #[tokio::test]

@@ -2,11 +2,11 @@
 //! reports its repairs. `folder` explains the pictures, and checks a second start for each.
 
 use metaq::env::Millis;
-use metaq::proto::body::ExpiredQueues;
 use metaq::proto::PhysicalOffset;
+use metaq::proto::body::ExpiredQueues;
 use metaq::store::QueueEntry;
 
-use super::folder::{Folder, Served, QUEUE};
+use super::folder::{Folder, QUEUE, Served};
 use super::support::{Dice, START};
 use crate::forms::short_or_long;
 use crate::mem_disk::now;

@@ -7,7 +7,7 @@ use metaq::proto::message::seal;
 use metaq::store::recovery::{Exit, Repair};
 use metaq::store::{FlushMode, OpenError};
 
-use super::support::{logged, message, overwrite, Running, World, FIRST_SEGMENT, SEGMENT, START};
+use super::support::{FIRST_SEGMENT, Running, SEGMENT, START, World, logged, message, overwrite};
 
 async fn send(running: &mut Running, queue_id: i32, bodies: std::ops::Range<u8>) {
     for n in bodies {

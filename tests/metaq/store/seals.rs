@@ -1,12 +1,12 @@
 //! The seal of a record: a checksum over all of it, and the link that keeps a batch whole.
 
 use metaq::env::Millis;
-use metaq::proto::message::record::{BodyCrc, Parsed, RecordView, PROPERTIES_MAX};
-use metaq::proto::message::{encode_record, parse, patch_offsets, seal, NewRecord};
+use metaq::proto::message::record::{BodyCrc, PROPERTIES_MAX, Parsed, RecordView};
+use metaq::proto::message::{NewRecord, encode_record, parse, patch_offsets, seal};
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::{AppendBatch, FlushMode, ReplicateError, Stored, TagsCode};
 
-use super::support::{message, overwrite, Running, World, FIRST_SEGMENT, START};
+use super::support::{FIRST_SEGMENT, Running, START, World, message, overwrite};
 
 const AMOUNT: &str = "amount\u{1}100\u{2}";
 /// The properties of a lite record, which have to stay its last ones.

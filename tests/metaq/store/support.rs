@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use metaq::env::{BoxFuture, Clock, DirEntry, Disk, Env, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
 use metaq::proto::message::record::{BodyCrc, RecordView};
-use metaq::proto::message::{encode_record, record, NewRecord};
+use metaq::proto::message::{NewRecord, encode_record, record};
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use metaq::store::index::KeyQuery;
 use metaq::store::{
-    open, AppendBatch, AppendResult, Dispatcher, EntryForFilter, FlushMode, LogWriter, OpenError, Opened, Progress,
-    ReadLimits, ReadOutcome, RecoveryReport, Store, StoreOptions,
+    AppendBatch, AppendResult, Dispatcher, EntryForFilter, FlushMode, LogWriter, OpenError, Opened, Progress,
+    ReadLimits, ReadOutcome, RecoveryReport, Store, StoreOptions, open,
 };
 
 pub const START: i64 = 1_700_000_000_000;

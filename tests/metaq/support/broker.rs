@@ -5,10 +5,10 @@ use std::path::Path;
 
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerConfig, BrokerSettings};
-use metaq::env::{real, Env};
+use metaq::env::{Env, real};
 use tempfile::TempDir;
 
-use super::{any_port, eventually, session_threads, Client, ANY_DISK_SPACE, LIMIT, SMALL_FILES, SMALL_INDEX};
+use super::{ANY_DISK_SPACE, Client, LIMIT, SMALL_FILES, SMALL_INDEX, any_port, eventually, session_threads};
 
 /// The settings of a broker on `root`: small files, free ports, and then `more`, `key=value` a line.
 pub fn broker_settings(root: &Path, more: &str) -> BrokerSettings {

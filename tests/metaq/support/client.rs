@@ -6,19 +6,19 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::actors::net::{connect, ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service};
-use metaq::env::{real, Env, Millis};
+use metaq::actors::net::{ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service, connect};
+use metaq::env::{Env, Millis, real};
 use metaq::proto::body::{
-    from_slice, to_vec, ConsumerData, DelayOffsetSerializeWrapper, KvTable, LockBatchRequestBody,
-    LockBatchResponseBody, MessageQueue, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    ConsumerData, DelayOffsetSerializeWrapper, KvTable, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
+    SubscriptionGroupWrapper, TopicConfigSerializeWrapper, from_slice, to_vec,
 };
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::message::{parse, properties, BodyCrc, Parsed};
+use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
 use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullResponse, SendResponse};
-use metaq::proto::remoting::{encode_response, request, response, Command, Head, Language, RawFrame, Response};
+use metaq::proto::remoting::{Command, Head, Language, RawFrame, Response, encode_response, request, response};
 
 use super::{
-    any_port, eventually, heartbeat, heartbeat_of, producer_heartbeat, pull_command, query_offset, send_command, LIMIT,
+    LIMIT, any_port, eventually, heartbeat, heartbeat_of, producer_heartbeat, pull_command, query_offset, send_command,
 };
 
 /// One connection, and what it answers to the broker's requests.

@@ -1,11 +1,11 @@
 //! A machine whose wall clock a test can set.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use metaq::env::{real, Clock, Env, Millis};
+use metaq::env::{Clock, Env, Millis, real};
 
 struct Settable(Arc<dyn Clock>, Arc<AtomicI64>);
 

@@ -2,12 +2,12 @@
 
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::nameserver::NameServerSettings;
-use metaq::env::{real, Env};
-use metaq::proto::body::{from_slice, ClusterInfo, TopicRouteData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::env::{Env, real};
+use metaq::proto::body::{ClusterInfo, TopicRouteData, from_slice};
+use metaq::proto::remoting::{Command, request, response};
 use tempfile::TempDir;
 
-use super::{any_port, eventually, free_port, query_route, Broker, Client};
+use super::{Broker, Client, any_port, eventually, free_port, query_route};
 
 pub struct Cluster {
     pub env: Env,

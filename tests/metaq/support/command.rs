@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use super::{session_threads, Ended, ANY_DISK_SPACE_VARIABLE};
+use super::{ANY_DISK_SPACE_VARIABLE, Ended, session_threads};
 
 const STOP_SIGNALS: [i32; 3] = [libc::SIGHUP, libc::SIGINT, libc::SIGTERM];
 

@@ -1,6 +1,6 @@
 //! The remoting requests of lite topics, for the parent `Chat`.
 
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::json;
 
 pub fn send(name: &str, body: &str) -> Command {

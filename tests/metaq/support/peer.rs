@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
-use metaq::proto::remoting::{frame, response, Command, Serialization};
+use metaq::proto::remoting::{Command, Serialization, frame, response};
 
 use super::wait::PROCESS_LIMIT;
 

@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::io::{BufRead, BufReader, Read};
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{channel, Receiver, RecvTimeoutError, Sender};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 
 use super::wait::PROCESS_LIMIT;
-use super::{metaq, Args, HttpPort};
+use super::{Args, HttpPort, metaq};
 
 /// Runs a command to its end. One that falls silent without ending, such as a server that should not start, is killed.
 pub fn run<'a>(args: impl Args<'a>) -> Ended {

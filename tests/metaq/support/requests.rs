@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData, ProducerData};
+use metaq::proto::body::{ConsumerData, HeartbeatData, ProducerData, to_vec};
 use metaq::proto::filter::SubscriptionData;
 use metaq::proto::message::properties;
 use metaq::proto::remoting::requests::{
     PullHeader, QueryConsumerOffset, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic, UpdateConsumerOffset,
 };
-use metaq::proto::remoting::{request, Command, Text};
+use metaq::proto::remoting::{Command, Text, request};
 
 /// The heartbeat of a member that subscribes to `tags` of one topic.
 pub fn heartbeat(client: &str, group: &str, topic: &str, (tags, sub_version): (&str, i64)) -> Command {

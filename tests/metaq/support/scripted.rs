@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use metaq::env::Millis;
-use metaq::proto::body::{to_vec, BrokerData, QueueData, TopicRouteData};
-use metaq::proto::message::{encode_record, patch_offsets, NewRecord};
-use metaq::proto::remoting::{encode_response, frame, request, response, Command, Response, Serialization};
+use metaq::proto::body::{BrokerData, QueueData, TopicRouteData, to_vec};
+use metaq::proto::message::{NewRecord, encode_record, patch_offsets};
+use metaq::proto::remoting::{Command, Response, Serialization, encode_response, frame, request, response};
 use metaq::proto::{PhysicalOffset, QueueOffset};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;

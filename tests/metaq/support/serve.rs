@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use super::{metaq, set_flags, text, ANY, SMALL_FILES};
+use super::{ANY, SMALL_FILES, metaq, set_flags, text};
 
 pub fn up(data: &Path, flags: &[&str]) -> Command {
     server("up", data, &["--nameserver", "--broker"], &SMALL_FILES, flags)

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::{serve, Client, Ended, HttpPort, Process, Tools, ANY};
+use super::{ANY, Client, Ended, HttpPort, Process, Tools, serve};
 
 /// `metaq up`, `broker` or `nameserver`. It ends with the test.
 pub struct Server {

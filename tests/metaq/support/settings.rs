@@ -1,8 +1,8 @@
 //! Settings and addresses that keep tests small, and independent of each other and of the machine.
 
 use std::net::{SocketAddr, UdpSocket};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// No test takes a gigabyte.
 pub const SMALL_FILES: [&str; 2] = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000"];

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{eventually_blocking, metaq, run_command, run_command_async, Args, Ended};
+use super::{Args, Ended, eventually_blocking, metaq, run_command, run_command_async};
 
 /// Runs tools on one cluster.
 pub struct Tools {

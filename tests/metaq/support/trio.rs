@@ -13,7 +13,7 @@ use metaq::proto::remoting::own_request;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::{eventually_blocking, free_address, serve, set_flags, Process, Tools};
+use super::{Process, Tools, eventually_blocking, free_address, serve, set_flags};
 
 /// The broker name of the group.
 pub const NAME: &str = "broker-a";

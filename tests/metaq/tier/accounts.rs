@@ -2,7 +2,7 @@
 
 use super::faults::with_server;
 use super::s3::header;
-use crate::support::{eventually_blocking, put, Process};
+use crate::support::{Process, eventually_blocking, put};
 
 #[test]
 #[ignore = "long tier"]

@@ -3,18 +3,18 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use metaq::Embedded;
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::real;
 use metaq::proto::remoting::response;
-use metaq::Embedded;
 
 use super::faults::client_of;
-use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
+use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};
 use crate::support::{
-    commit_offset, create_group, create_topic, eventually, free_address, machine, messages, send_command, Client, Tools,
+    Client, Tools, commit_offset, create_group, create_topic, eventually, free_address, machine, messages, send_command,
 };
 
 const WEEK_MS: i64 = 7 * 86_400_000;

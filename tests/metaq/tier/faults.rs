@@ -6,16 +6,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::env::Space;
-use metaq::proto::remoting::{request, response, Command};
 use metaq::Embedded;
+use metaq::env::Space;
+use metaq::proto::remoting::{Command, request, response};
 
-use super::s3::{header, S3};
-use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
+use super::s3::{S3, header};
+use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};
 use crate::store::support::failing_world;
 use crate::support::{
-    bodies, create_topic, eventually, eventually_blocking, messages, next_offset, put, send_command, set_flags,
-    update_settings, Client, Process, Server, Tools,
+    Client, Process, Server, Tools, bodies, create_topic, eventually, eventually_blocking, messages, next_offset, put,
+    send_command, set_flags, update_settings,
 };
 
 const SECRETS: [&str; 3] = ["KEYOFTHETEST", "secret-of-the-test", "token-of-the-test"];

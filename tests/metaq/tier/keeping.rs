@@ -3,16 +3,16 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use metaq::env::Space;
-use metaq::proto::remoting::{own_request, request, Command};
 use metaq::Embedded;
+use metaq::env::Space;
+use metaq::proto::remoting::{Command, own_request, request};
 
 use super::faults::{client_of, with_server};
-use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
+use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};
 use crate::store::support::failing_world;
 use crate::support::trio::Trio;
 use crate::support::{
-    bodies, create_topic, eventually, eventually_blocking, metaq, serve, text, Process, Server, HANG_LIMIT,
+    HANG_LIMIT, Process, Server, bodies, create_topic, eventually, eventually_blocking, metaq, serve, text,
 };
 
 fn flush(server: &Server) {
@@ -259,9 +259,9 @@ fn the_copy_of_a_secure_broker_does_not_serve_everybody() {
     server.stop();
     let copy = site.path("copy");
     assert!(site.restore(&copy, &[]).says("start the store with --secure"));
-    assert!(Process::spawn(serve::up(&copy, &site.flags(&[])))
-        .ended()
-        .says("restored from a broker with access control"));
+    assert!(
+        Process::spawn(serve::up(&copy, &site.flags(&[]))).ended().says("restored from a broker with access control")
+    );
     Server::spawn(serve::up(&copy, &[&site.flags(&[])[..], &["--secure"]].concat())).stop();
 }
 

@@ -16,7 +16,7 @@ use metaq::proto::remoting::response;
 use tempfile::TempDir;
 
 use crate::support::{
-    create_topic, eventually_blocking, messages, run, serve, set_flags, text, Client, Ended, Message, Server,
+    Client, Ended, Message, Server, create_topic, eventually_blocking, messages, run, serve, set_flags, text,
 };
 
 /// They fill five segments.

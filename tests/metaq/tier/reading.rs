@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use metaq::client::grpc::Channel;
 use metaq::proto::grpc::ReceiveMessageRequest;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
-use super::{assert_filled, fill, read_all, Site, COUNT};
+use super::{COUNT, Site, assert_filled, fill, read_all};
 use crate::cli::missed::seek;
 use crate::grpc::receiving;
 use crate::support::{
-    bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking, free_port,
-    messages, query_by_key, update_settings, Client, LIMIT,
+    Client, LIMIT, bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking,
+    free_port, messages, query_by_key, update_settings,
 };
 
 fn of_queue(code: i32, topic: &str) -> Command {

@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 
 use metaq::proto::remoting::request;
 
-use super::{assert_filled, fill, read_all, Site, COUNT, FILES};
+use super::{COUNT, FILES, Site, assert_filled, fill, read_all};
 use crate::released::unpack;
 use crate::support::trio::Trio;
 use crate::support::{
-    bodies, commit_offset, create_group, eventually_blocking, lite, run, serve, text, Process, Server,
+    Process, Server, bodies, commit_offset, create_group, eventually_blocking, lite, run, serve, text,
 };
 
 /// What `tests/released/write_tier_store.py` and the first test store besides the messages of `Orders`.

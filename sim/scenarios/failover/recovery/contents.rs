@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metaq::proto::message::properties::TIMER_DELAY_MS;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::Value;
 
-use super::nodes::{Nodes, GROUPS};
+use super::nodes::{GROUPS, Nodes};
 use super::{KEEPS, WORKS, WORKS_WITHIN};
 use crate::checkers::Violation;
 use crate::client::peer::{Peer, Pulled, Retry};
 use crate::client::requests::{self, Pull, SendMessage};
-use crate::kit::transactions::halves::{half, prepared, Prepared};
+use crate::kit::transactions::halves::{Prepared, half, prepared};
 use crate::payload::body_of;
 use crate::scenarios::failover::owed::ensure;
 use crate::well_known::{AUDITORS, GROUP, TOPIC};

@@ -9,16 +9,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use self::contents::Contents;
-use self::nodes::{store, Nodes, DATA, GROUPS};
+use self::nodes::{DATA, GROUPS, Nodes, store};
 use super::owed::ensure;
 use crate::checkers::Violation;
 use crate::draft::Draft;
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;

@@ -1,7 +1,7 @@
 //! Machines that run as `metaq up --peers --groups` does, with its folders and its order of starts.
 
 use std::collections::BTreeMap;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -9,19 +9,19 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Poll;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::select_all;
-use futures::FutureExt;
+use metaq::Recovery;
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::failover::Phase;
 use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
-use metaq::Recovery;
 use serde_json::Value;
 
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::random::SimRng;
 use crate::security;
 use crate::trace::What;

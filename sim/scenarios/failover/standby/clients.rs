@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use metaq::env::Millis;
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData};
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, response};
 
+use crate::client::Remote;
 use crate::client::peer::{number, subscriber};
 use crate::client::requests::{self, Pop, Pull, SendMessage};
-use crate::client::Remote;
 use crate::payload::{body_of, message_of};
 use crate::scenarios::failover::recovery::nodes::Nodes;
 use crate::world::{NodeId, World};

@@ -6,14 +6,14 @@ use metaq::proto::remoting::response;
 
 use super::clients::TOPIC;
 use super::log::Log;
-use super::{Operator, FORGOTTEN, KEPT, WORKS};
+use super::{FORGOTTEN, KEPT, Operator, WORKS};
 use crate::checkers::Violation;
-use crate::client::requests::SendMessage;
 use crate::client::Remote;
+use crate::client::requests::SendMessage;
 use crate::net::{LinkState, PortFilter};
 use crate::payload::body_of;
 use crate::scenarios::failover::owed::ensure;
-use crate::scenarios::failover::recovery::nodes::{store, GROUPS};
+use crate::scenarios::failover::recovery::nodes::{GROUPS, store};
 use crate::scenarios::failover::recovery::wait;
 use crate::sometimes;
 use crate::standby::{self, CATCHES_UP, STANDBY, UNCOUNTED};

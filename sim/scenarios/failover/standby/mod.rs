@@ -9,18 +9,18 @@ mod second_site;
 
 use std::sync::Arc;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::Millis;
 use serde_json::Value;
 
-use self::clients::{Clients, Sent, POPPERS, PULLERS, TOPIC};
+use self::clients::{Clients, POPPERS, PULLERS, Sent, TOPIC};
 use super::recovery::nodes::Nodes;
 use super::recovery::wait;
 use crate::checkers::Violation;
 use crate::draft::Draft;
-use crate::plan::{Plan, BUCKET_HOURS};
+use crate::plan::{BUCKET_HOURS, Plan};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;

@@ -7,7 +7,7 @@ use metaq::env::Millis;
 
 use super::clients::{POPPERS, PULLERS, TOPIC};
 use super::log::Log;
-use super::{Operator, HARMLESS, OWED, PREFIX, WORKS};
+use super::{HARMLESS, OWED, Operator, PREFIX, WORKS};
 use crate::checkers::Violation;
 use crate::client::peer::{Peer, Retry};
 use crate::client::requests::SendMessage;
@@ -15,7 +15,7 @@ use crate::payload::body_of;
 use crate::plan::BUCKET_HOURS;
 use crate::scenarios::failover::owed::ensure;
 use crate::scenarios::failover::recovery::contents::Contents;
-use crate::scenarios::failover::recovery::nodes::{store, Nodes};
+use crate::scenarios::failover::recovery::nodes::{Nodes, store};
 use crate::scenarios::failover::recovery::wait;
 use crate::sometimes;
 use crate::standby::TRUE_LAG;

@@ -3,14 +3,14 @@
 use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::env::{Env, Stream};
 
-use super::table::{client_port, Front, CHECK_PORT};
+use super::table::{CHECK_PORT, Front, client_port};
 use crate::kit::hosts::Hosts;
 use crate::kit::pipe;
 use crate::well_known::{GRPC_PORT, NAMESERVER_PORT};

@@ -8,19 +8,19 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
-use futures::channel::oneshot;
-use futures::future::{select, Either};
+use anyhow::{Context, Result, ensure};
 use futures::FutureExt;
+use futures::channel::oneshot;
+use futures::future::{Either, select};
 use serde_json::Value;
 
-use self::table::{client_port, Front, Machine, Row, Ways};
+use self::table::{Front, Machine, Row, Ways, client_port};
 use self::traffic::{Traffic, USER};
 use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::kit::hosts::Hosts;
 use crate::net::{LinkState, PortFilter};
-use crate::plan::{broker_name, Plan};
+use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::security::{self, Security};
 use crate::trace::What;

@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::future::{join, join_all, LocalBoxFuture};
 use futures::FutureExt;
+use futures::future::{LocalBoxFuture, join, join_all};
 use metaq::proto::body::permission::is_writable;
 use metaq::proto::grpc::Message;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::response;
 
 use super::table::client_port;

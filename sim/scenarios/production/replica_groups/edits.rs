@@ -1,7 +1,7 @@
 //! The rows that the operator edits in all replica groups: their commands, and their facts.
 
 use crate::checkers::Violation;
-use crate::workload::generated::model::{exactly, Call, Edit, Fact, Model, Name, Reading, Table, ABSENT, FACTS};
+use crate::workload::generated::model::{ABSENT, Call, Edit, FACTS, Fact, Model, Name, Reading, Table, exactly};
 use crate::world::Verdict;
 
 /// A topic, whose value is its `reserve.time`, or a consumer group, whose value is its number of retries.

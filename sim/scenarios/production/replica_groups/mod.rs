@@ -8,27 +8,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::channel::oneshot;
-use futures::future::{select, Either};
 use futures::FutureExt;
+use futures::channel::oneshot;
+use futures::future::{Either, select};
 use metaq::client::ClientOptions;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
 use serde_json::Value;
 
 use self::edits::ROWS;
-use self::traffic::{Traffic, AWAY, FIFO, PLAIN};
+use self::traffic::{AWAY, FIFO, PLAIN, Traffic};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
-use crate::kit::hosts::{self, Hosts, GROUPS};
-use crate::plan::{broker_name, Plan};
+use crate::kit::hosts::{self, GROUPS, Hosts};
+use crate::plan::{Plan, broker_name};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::{self, Security};
 use crate::sometimes;
 use crate::trace::What;
-use crate::workload::generated::model::{Edit, Model, Reading, Server, DEFAULT_RETRIES};
+use crate::workload::generated::model::{DEFAULT_RETRIES, Edit, Model, Reading, Server};
 use crate::workload::generated::read_back::read_back;
 use crate::world::{NodeId, Verdict, World};
 
@@ -154,7 +154,7 @@ impl Operator {
                 return self
                     .move_keys(traffic, "topic update", &format!("{FIFO} --queues {}", 1 + for_us % 3))
                     .await
-                    .map(drop)
+                    .map(drop);
             }
             14 => return self.vacate().await,
             15 | 16 if are_all_up => Fault::Process(ProcessFault::Kill { machine, down_us: for_us }),

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures::future::{join5, ready};
 use futures::FutureExt;
+use futures::future::{join5, ready};
 use metaq::client::{
     Action, Client, ClientOptions, ConsumeFrom, Durability, LocalTransaction, Message, OrderlyAction, Received,
 };

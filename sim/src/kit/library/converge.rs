@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, GetConsumerStatusBody};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{GetConsumerStatusBody, from_slice};
+use metaq::proto::remoting::{Command, request};
 
-use super::members::{judge_group, queue_of, SETTLE};
-use crate::checkers::{everything_consumed, Violation};
+use super::members::{SETTLE, judge_group, queue_of};
+use crate::checkers::{Violation, everything_consumed};
 use crate::client::peer::Peer;
 use crate::cluster::Cluster;
 use crate::history::{Event, Queue};

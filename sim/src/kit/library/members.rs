@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use futures::future::{pending, select, Either};
+use futures::future::{Either, pending, select};
 use futures::{FutureExt, StreamExt};
 use metaq::client::{
     Action, Client, ConsumeFrom, Error, NextPull, OrderlyAction, PullConsumer, PushConsumer, Received,
@@ -13,7 +13,7 @@ use metaq::client::{
 };
 
 use crate::checkers::{
-    acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense, Violation,
+    Violation, acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense,
 };
 use crate::cluster::Cluster;
 use crate::history::{Event, Place, Queue};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{abortable, FutureExt};
+use futures::future::{FutureExt, abortable};
 
 use super::ending::{deliveries, slaves_are_copies};
 use super::lag::{mark_lag, mark_unsynced};
@@ -18,7 +18,7 @@ use crate::replicas::wipe_corrupt_slaves;
 use crate::routes::routes_are_true;
 use crate::stage::begin_faults;
 use crate::trace::What;
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::{Workload, all_take_messages};
 use crate::world::{NodeId, Verdict, World};
 use crate::{faults, sometimes, triggers};
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use metaq::proto::ha::switch::Epoch;
 use metaq::proto::PhysicalOffset;
+use metaq::proto::ha::switch::Epoch;
 use metaq::store::epoch::Epochs;
 
 use super::slaves::replication_at;
@@ -14,7 +14,7 @@ use crate::checkers::Violation;
 use crate::cluster::{Cluster, Slave};
 use crate::history::{Event, Message, Timed};
 use crate::plan::{Client, Plan};
-use crate::replicas::log_index::{segments, LogIndex};
+use crate::replicas::log_index::{LogIndex, segments};
 use crate::replicas::logs_become_equal;
 use crate::sometimes;
 use crate::world::Verdict;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use futures::future::{join_all, FutureExt, RemoteHandle};
+use futures::future::{FutureExt, RemoteHandle, join_all};
 use metaq::proto::remoting::response;
 
 use super::slaves::send_to;

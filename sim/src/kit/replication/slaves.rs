@@ -9,16 +9,16 @@ use metaq::proto::body::{
     ConsumerOffsetSerializeWrapper, HaRuntimeInfo, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
 use metaq::proto::remoting::requests::Standing;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use metaq::store::epoch::Lineage;
 
 use super::ending::{deliveries, slaves_are_copies};
 use crate::bounds::Bounds;
 use crate::checkers::{
-    acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_once, Violation,
+    Violation, acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_once,
 };
-use crate::client::requests::{self, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{self, SendMessage};
 use crate::cluster::{Cluster, Slave};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};

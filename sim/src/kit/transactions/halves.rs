@@ -2,7 +2,7 @@
 
 use metaq::proto::message::{ids, properties, system};
 use metaq::proto::remoting::requests::SendResponse;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
 use super::sellers::PRODUCERS;
 use crate::client::requests::{self, Pull, SendMessage};
@@ -65,7 +65,7 @@ pub(crate) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
     }
     let ext = answer.ext_fields().ok()?;
     let sent = SendResponse::decode(&ext).ok()?;
-    let position = ids::parse_offset_message_id(&sent.msg_id).ok()?.1 .0 as i64;
+    let position = ids::parse_offset_message_id(&sent.msg_id).ok()?.1.0 as i64;
     Some(Prepared { message, offset: sent.queue_offset, position })
 }
 

@@ -8,12 +8,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::actors::net::{ConnectionHandle, Output, Service, connect};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::requests::CheckTransactionState;
-use metaq::proto::remoting::{request, response, Command, Head, RawFrame};
+use metaq::proto::remoting::{Command, Head, RawFrame, request, response};
 
-use super::halves::{half, key, prepared, pull_given_up, Prepared};
+use super::halves::{Prepared, half, key, prepared, pull_given_up};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::cluster::Cluster;
@@ -187,7 +187,7 @@ impl Seller {
     /// Pauses before the next transaction; false if there is none.
     pub(crate) async fn has_next(&self, random: &mut Stream) -> bool {
         self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms.max(1)))).await;
-        self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+        self.left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     }
 
     fn start(&self) {

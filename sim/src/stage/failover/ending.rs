@@ -8,13 +8,13 @@ use metaq::proto::controller::Group;
 
 use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
 use super::{LOOK_EVERY, WHOLE_WITHIN};
-use crate::checkers::{one_lock_holder, Violation};
+use crate::checkers::{Violation, one_lock_holder};
 use crate::client::{Producer, Routes};
 use crate::history::{Event, Timed};
 use crate::inspect::same_log;
 use crate::judge::judge_promised;
 use crate::manual::{RECOVERY, REPAIR_AGAIN};
-use crate::plan::{broker_name, Expect, Send};
+use crate::plan::{Expect, Send, broker_name};
 use crate::replicas::files;
 use crate::replicas::log_index::segments;
 use crate::stage::Stage;

@@ -15,7 +15,7 @@ use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 
 use crate::checkers::Violation;
-use crate::cluster::{ended, failure_before_stop, STOP_LIMIT};
+use crate::cluster::{STOP_LIMIT, ended, failure_before_stop};
 use crate::history::Event;
 use crate::security;
 use crate::stage::Stage;

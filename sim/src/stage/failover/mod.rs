@@ -15,7 +15,7 @@ use std::time::Duration;
 use metaq::actors::failover::{FailoverStatus, Phase};
 use metaq::proto::controller::Group;
 
-use self::checkers::{Watch, LIVELY};
+use self::checkers::{LIVELY, Watch};
 use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use metaq::env::Disk;
 use metaq::proto::controller::Order;
-use metaq::proto::remoting::{own_request, response, Command};
+use metaq::proto::remoting::{Command, own_request, response};
 use metaq::store::epoch::Lineage;
 
 use super::checkers::LIVELY;
@@ -17,8 +17,8 @@ use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
-use crate::disk::{disk_of, Snapshot};
-use crate::faults::{has_stale_names, role, DiskFate, GroupFault, Operator};
+use crate::disk::{Snapshot, disk_of};
+use crate::faults::{DiskFate, GroupFault, Operator, has_stale_names, role};
 use crate::plan::broker_name;
 use crate::sometimes;
 use crate::stage::Stage;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metaq::client::ClientOptions;
 use metaq::proto::controller::Group;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::Value;
 
 use super::WHOLE_WITHIN;

@@ -99,11 +99,7 @@ impl Book {
             let is_stored = self.stored.values().any(|stored| stored == *message);
             let is_done = !life.is_awaited() || self.is_dead(**message);
             let is_required = !life.may_be_gone && (life.fate == Fate::Required || life.delivered_at.is_some());
-            if is_stored {
-                !is_done
-            } else {
-                is_required
-            }
+            if is_stored { !is_done } else { is_required }
         };
         self.messages_sent.iter().find(is_unfinished).map(|(message, _)| *message)
     }

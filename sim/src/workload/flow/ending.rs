@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ConsumeStats};
+use metaq::proto::body::{ConsumeStats, from_slice};
 use metaq::proto::message::record::{self, BodyCrc};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::book::{Fate, Lag, MessageState, Place};
-use super::content::{always_fails, Content};
-use super::{losses, App, FIRST_RESIZE, QUEUES, QUEUES_MAX};
-use crate::checkers::{one_lock_holder, Violation};
+use super::content::{Content, always_fails};
+use super::{App, FIRST_RESIZE, QUEUES, QUEUES_MAX, losses};
+use crate::checkers::{Violation, one_lock_holder};
 use crate::client::requests::{self, Pull};
 use crate::history::Message;
 use crate::manual::{GRPC_GOES_ON, REMOTING_GOES_ON, REMOTING_GOES_ON_AFTER_WRONG_NAMES};

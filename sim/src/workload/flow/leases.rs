@@ -6,17 +6,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metaq::proto::grpc::kinds::filter_type;
-use metaq::proto::grpc::{self, code, FilterExpression, ReceiveMessageRequest};
+use metaq::proto::grpc::{self, FilterExpression, ReceiveMessageRequest, code};
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::response;
 
 use super::content::Content;
-use super::{losses, App, Link};
+use super::{App, Link, losses};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pop};
 use crate::history::Message;
 use crate::kit::calls;
-use crate::plan::{broker_name, Consumes, Filter, Phase};
+use crate::plan::{Consumes, Filter, Phase, broker_name};
 use crate::sometimes;
 use crate::stage::kept::POP_JOURNAL;
 use crate::workload::pop::checkers::HANDLE;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
 
-use super::book::{Book, Fate};
 use super::App;
+use super::book::{Book, Fate};
 use crate::exemptions::Losses;
 use crate::plan::Sends;
 use crate::stage::kept::POP_JOURNAL;

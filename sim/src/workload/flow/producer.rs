@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use metaq::proto::grpc::kinds::message_type;
-use metaq::proto::grpc::{code, SendResultEntry, SystemProperties, Time};
+use metaq::proto::grpc::{SendResultEntry, SystemProperties, Time, code};
 use metaq::proto::message::system::TIMER_TOPIC;
 use metaq::proto::message::{batch, ids, properties};
 
 use super::book::{Fate, MessageState};
 use super::content::Content;
-use super::{transactions, App, Link, PAUSE};
+use super::{App, Link, PAUSE, transactions};
 use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
 use crate::client::stubborn::Stubborn;

@@ -4,18 +4,18 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::proto::body::{from_slice, LockBatchResponseBody};
+use metaq::proto::body::{LockBatchResponseBody, from_slice};
 use metaq::proto::message::record::{self, BodyCrc, RecordView};
 use metaq::proto::remoting::response;
 
-use super::content::{always_fails, Content};
-use super::{App, ATTEMPTS, PAUSE, QUEUES};
+use super::content::{Content, always_fails};
+use super::{ATTEMPTS, App, PAUSE, QUEUES};
 use crate::checkers::Violation;
+use crate::client::LOCK_TRUST;
 use crate::client::requests::{self, Pull};
 use crate::client::stubborn::Stubborn;
-use crate::client::LOCK_TRUST;
 use crate::history::{Event, Queue};
-use crate::plan::{broker_name, Consumes, Phase};
+use crate::plan::{Consumes, Phase, broker_name};
 use crate::trace::What;
 use crate::workload::pop::checkers::ATTEMPTS as COUNTED;
 

@@ -8,7 +8,7 @@ use metaq::proto::grpc::{NotifyClientTerminationRequest, Resource};
 
 use super::content::always_fails;
 use super::leases::{Action, Lease, Leases};
-use super::{App, Link, ATTEMPTS, PAUSE};
+use super::{ATTEMPTS, App, Link, PAUSE};
 use crate::kit::calls;
 use crate::plan::{Consumes, Phase, Via};
 use crate::random::Stream;

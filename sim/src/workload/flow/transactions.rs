@@ -16,7 +16,7 @@ use crate::client::requests;
 use crate::client::sdk::Sdk;
 use crate::client::stubborn::Stubborn;
 use crate::kit::calls;
-use crate::plan::{broker_name, Sends, Via};
+use crate::plan::{Sends, Via, broker_name};
 use crate::random::Stream;
 use crate::sometimes;
 use crate::trace::What;

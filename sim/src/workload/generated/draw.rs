@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::table::{self, Row, Setting, ROWS};
 use super::TOPICS;
+use super::table::{self, ROWS, Row, Setting};
 use crate::plan::{Phase, Plan, Script, Step};
 use crate::random::Stream;
 

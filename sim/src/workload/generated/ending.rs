@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use metaq::proto::body::permission::{READ, WRITE};
 
-use super::client::{Client, Taken, IN_TIME, TENANT};
+use super::client::{Client, IN_TIME, TENANT, Taken};
 use super::intent::Intent;
-use super::model::{Call, Fact, Model, Name, KEPT, LEASES, NEVER};
+use super::model::{Call, Fact, KEPT, LEASES, Model, NEVER, Name};
 use super::read_back::Modelled;
 use super::rows::members::VISITORS;
 use super::rows::popping::{self, Use};
 use super::rows::sending::{DEAD_LETTERS, RETRIES};
-use super::rows::{groups, lite, members, operator, reading, servers, topics, GROUPS, POPPERS, PULLERS};
-use super::{hand_over, Setting, QUEUES};
+use super::rows::{GROUPS, POPPERS, PULLERS, groups, lite, members, operator, reading, servers, topics};
+use super::{QUEUES, Setting, hand_over};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pull};
 use crate::history::Message;

@@ -2,7 +2,7 @@
 
 use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::json;
 
 use super::client::Client;

@@ -2,7 +2,7 @@
 
 use metaq::proto::remoting::response;
 
-use super::model::{exactly, Fact, Hold, Name, Sent, Source, Values, ABSENT, PRESENT};
+use super::model::{ABSENT, Fact, Hold, Name, PRESENT, Sent, Source, Values, exactly};
 use crate::history::Message;
 
 /// The values of a boolean fact that is false or was never written.

@@ -19,15 +19,15 @@ use anyhow::ensure;
 
 use self::client::Client;
 pub(crate) use self::client::IN_TIME;
-pub(crate) use self::draw::{focus_of, Choice};
-use self::model::{Call, Model, Name};
+pub(crate) use self::draw::{Choice, focus_of};
 pub(crate) use self::model::{
     BEGUN, CHOSEN, FACTS, IN_TURN, KEPT, LEASES, LOCKS, RECORDED, SHOWN, TOLD, UNCHANGED, VALID,
 };
+use self::model::{Call, Model, Name};
 use self::read_back::Modelled;
 use self::rows::library::Subscriber;
 pub(crate) use self::table::Setting;
-pub use self::table::{served, UNDRAWN};
+pub use self::table::{UNDRAWN, served};
 use crate::plan::{Phase, Plan, Step, Work};
 use crate::stage::Stage;
 use crate::world::{NodeId, Verdict};

@@ -186,11 +186,7 @@ pub(super) fn find(name: &str) -> Option<&'static Row> {
 impl Row {
     /// How long the other clients should keep running steps after this operation has begun.
     pub fn lasts(&self) -> Duration {
-        if self.setting == Setting::SpareBroker {
-            operator::REPLACEMENT
-        } else {
-            Duration::ZERO
-        }
+        if self.setting == Setting::SpareBroker { operator::REPLACEMENT } else { Duration::ZERO }
     }
 }
 

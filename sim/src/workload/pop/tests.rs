@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::checkers::{judge, ACCOUNTED, ACKED, ATTEMPTS, CONFIRMED, FIFO, HANDLE, INVISIBLE, PROMPT};
+use super::checkers::{ACCOUNTED, ACKED, ATTEMPTS, CONFIRMED, FIFO, HANDLE, INVISIBLE, PROMPT, judge};
 use super::seen::{Call, Delivery, Seen, Terms, Use};
 use crate::world::NodeId;
 

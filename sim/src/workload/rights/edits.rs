@@ -2,8 +2,8 @@
 
 use std::net::Ipv4Addr;
 
-use metaq::proto::remoting::{own_request, request, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, own_request, request};
+use serde_json::{Value, json};
 
 use crate::kit::users;
 use crate::random::Stream;

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{request, response, Command};
-use serde_json::{json, Value};
+use metaq::proto::remoting::{Command, request, response};
+use serde_json::{Value, json};
 
-use super::waiting::TOPIC;
 use super::CALL_LIMIT;
+use super::waiting::TOPIC;
 use crate::checkers::Violation;
-use crate::client::{requests, Remote};
+use crate::client::{Remote, requests};
 use crate::kit::users;
 use crate::random::Stream;
 use crate::stage::Stage;

@@ -15,14 +15,14 @@ use metaq::env::Credentials;
 use metaq::proto::message::properties::{PRODUCER_GROUP, TRANSACTION_PREPARED, UNIQ_KEY};
 use metaq::proto::remoting::Command;
 
-use self::probes::{Stored, GROUP, GRPC_CALLS, OTHER_TOPIC, TOPIC};
-use super::generated::model::rights::{Need, User};
+use self::probes::{GROUP, GRPC_CALLS, OTHER_TOPIC, Stored, TOPIC};
 use super::generated::model::Model;
+use super::generated::model::rights::{Need, User};
 use super::generated::read_back::{Modelled, Recorder};
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::Remote;
 use crate::payload::body_of;
 use crate::plan::Phase;
 use crate::random::Stream;

@@ -1,10 +1,10 @@
 //! The requests with which a user's rights are tested, each with the rights that the manual requires for it. No request
 //! changes the outcome of another.
 
-use metaq::proto::grpc::{code, Resource};
-use metaq::proto::message::properties::{TIMER_DELAY_MS, TIMER_DEL_UNIQKEY};
+use metaq::proto::grpc::{Resource, code};
+use metaq::proto::message::properties::{TIMER_DEL_UNIQKEY, TIMER_DELAY_MS};
 use metaq::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::json;
 
 use crate::client::requests::{self, Pop, Pull, SendMessage};

@@ -4,15 +4,15 @@
 use std::time::Duration;
 
 use futures::future::join4;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::json;
 
 use super::probes::{self, BROKER};
 use super::{CALL_LIMIT, RIGHTS};
 use crate::checkers::Violation;
+use crate::client::Remote;
 use crate::client::requests::{self, Pop, Pull, SendMessage};
 use crate::client::sdk::Sdk;
-use crate::client::Remote;
 use crate::kit::{calls, users};
 use crate::payload::body_of;
 use crate::random::Stream;

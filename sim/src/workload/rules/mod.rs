@@ -8,10 +8,10 @@ mod sending;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use futures::future::try_join_all;
 use futures::FutureExt;
+use futures::future::try_join_all;
 use metaq::proto::body::SubscriptionGroupConfig;
-use metaq::proto::grpc::{code, Message, Rpc, SendResultEntry, SystemProperties};
+use metaq::proto::grpc::{Message, Rpc, SendResultEntry, SystemProperties, code};
 
 use crate::checkers::Violation;
 use crate::client::requests;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use futures::future::try_join;
 use metaq::client::grpc::Channel;
-use metaq::proto::body::{from_slice, ConsumeStats};
-use metaq::proto::grpc::{code, Message, NotifyClientTerminationRequest, ReceiveMessageRequest, Resource};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{ConsumeStats, from_slice};
+use metaq::proto::grpc::{Message, NotifyClientTerminationRequest, ReceiveMessageRequest, Resource, code};
+use metaq::proto::remoting::{Command, request};
 
-use super::{Client, BROKER, RETRIES};
+use super::{BROKER, Client, RETRIES};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::kit::calls;

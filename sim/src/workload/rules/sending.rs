@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use metaq::proto::grpc::kinds::{message_type, permission};
-use metaq::proto::grpc::{code, Bytes, Message, Resource, Time};
+use metaq::proto::grpc::{Bytes, Message, Resource, Time, code};
 
 use super::Client;
 use crate::bounds::Bounds;
 use crate::checkers::Violation;
-use crate::client::{requests, Routes};
+use crate::client::{Routes, requests};
 use crate::kit::calls;
 use crate::plan::broker_name;
 use crate::stage::Stage;

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
 use crate::checkers::Violation;
-use crate::client::requests::{Pull, SendMessage};
 use crate::client::Remote;
+use crate::client::requests::{Pull, SendMessage};
 use crate::faults::REPEATED;
 use crate::payload::body_of;
 use crate::stage::Stage;
-use crate::workload::generated::model::archive::{records, Queue, Records};
-use crate::workload::generated::model::{Fact, Hold, Place, Sent, Values, NEVER};
+use crate::workload::generated::model::archive::{Queue, Records, records};
+use crate::workload::generated::model::{Fact, Hold, NEVER, Place, Sent, Values};
 use crate::workload::generated::read_back::{Modelled, Recorder};
 use crate::world::NodeId;
 

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join4;
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{Command, response};
 
-use self::caller::{number, Caller};
+use self::caller::{Caller, number};
 pub(crate) use self::restores::COMPLETE;
-use super::generated::model::archive::{records, Queue};
 pub(crate) use super::generated::model::archive::{KEPT, RESTORED, SAME};
-use super::generated::model::{exactly, Fact, Hold, Model, Name, ABSENT};
+use super::generated::model::archive::{Queue, records};
+use super::generated::model::{ABSENT, Fact, Hold, Model, Name, exactly};
 use super::generated::read_back::{Modelled, Recorder};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pop, Pull, SendMessage};

@@ -10,11 +10,11 @@ use madsim::task::JoinHandle;
 use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerRole, BrokerSettings};
 use metaq::env::Env;
-use metaq::proto::remoting::{own_request, Command};
+use metaq::proto::remoting::{Command, own_request};
 use metaq::{Backups, FoundBackup};
 use serde_json::Value;
 
-use super::caller::{Caller, BUCKET_TIMEOUT};
+use super::caller::{BUCKET_TIMEOUT, Caller};
 use super::{DORMANT, GROUP, RESTORED, TOPICS, YEARLY};
 use crate::bucket::{Content, Seen};
 use crate::checkers::Violation;
@@ -24,7 +24,7 @@ use crate::stage::Stage;
 use crate::well_known::{BROKER_PORT, STORE};
 use crate::workload::generated::model::archive::as_restored;
 use crate::workload::generated::model::{Call, Reading, Server};
-use crate::workload::generated::read_back::{read_back, Modelled, Recorder};
+use crate::workload::generated::read_back::{Modelled, Recorder, read_back};
 use crate::world::{Life, NodeId, Verdict};
 use crate::{security, sometimes};
 

@@ -3,9 +3,9 @@
 
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::Log;
-use crate::broker::delay::{due_message, Copies, BATCH_MAX};
+use crate::broker::delay::{BATCH_MAX, Copies, due_message};
 use crate::env::Millis;
-use crate::proto::message::{system, DelayLevels};
+use crate::proto::message::{DelayLevels, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::LogScan;
 use crate::store::{ConsumeQueue, StoreError};

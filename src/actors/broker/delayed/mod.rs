@@ -17,21 +17,21 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use super::deliveries::{Deliveries, Outcome};
-use super::flushed_progress::{safe_end, FlushedProgress};
+use super::flushed_progress::{FlushedProgress, safe_end};
 use crate::actors::address::Address;
 use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
+use crate::broker::Effect;
 use crate::broker::admin::facts::DelayProgress;
 use crate::broker::delay::{
-    due_message, saved_position, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now,
-    QueueRange, BATCH_MAX, REPLACED_FOR_TIMER,
+    BATCH_MAX, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange, REPLACED_FOR_TIMER, due_message,
+    saved_position, saved_progress, to_timer,
 };
-use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Millis, Retry};
 use crate::maps::CollectMap;
 use crate::proto::body::DelayOffsetSerializeWrapper;
-use crate::proto::message::{system, DelayLevels, RecordView};
+use crate::proto::message::{DelayLevels, RecordView, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{ConsumeQueue, Store, StoreError};
 

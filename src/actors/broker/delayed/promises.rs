@@ -4,14 +4,14 @@
 
 use std::sync::{Arc, Weak};
 
-use crate::actors::state::{lite, Log, Node, Tables};
+use crate::actors::state::{Log, Node, Tables, lite};
 use crate::broker::role::Role;
 use crate::maps::CollectMap;
-use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
-use crate::proto::message::DelayLevels;
 use crate::proto::QueueOffset;
-use crate::store::holds::{DelayProgress, Promises};
+use crate::proto::message::DelayLevels;
+use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
 use crate::store::Store;
+use crate::store::holds::{DelayProgress, Promises};
 
 struct BrokerPromises {
     role: Role,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{hand_over, Agent, AgentMessage, Parts};
+use super::{Agent, AgentMessage, Parts, hand_over};
 use crate::actors::broker::following;
 use crate::actors::broker::members::members_of;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
@@ -11,7 +11,7 @@ use crate::actors::state::SettingsError;
 use crate::broker::role::MASTER_ID;
 use crate::config::promises::pending_delay_levels;
 use crate::config::properties;
-use crate::env::{spawn, Canary};
+use crate::env::{Canary, spawn};
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership;
 use crate::ha::member::heartbeat::is_urgent;

@@ -23,10 +23,10 @@ pub(super) async fn run(parts: Parts, agent: AgentHandle, to: Option<u64>) {
     } else {
         select(pin!(drain(&parts)), parts.node.env.clock.sleep(DRAIN_LIMIT)).await;
     }
-    if let Some(request) = parts.failover.request(Wish::HandOver(to)) {
-        if let Err(why) = parts.failover.links.ask_leader(&request, ELECTION_LIMIT).await {
-            tracing::warn!(why, "the controllers have not confirmed the switch-over");
-        }
+    if let Some(request) = parts.failover.request(Wish::HandOver(to))
+        && let Err(why) = parts.failover.links.ask_leader(&request, ELECTION_LIMIT).await
+    {
+        tracing::warn!(why, "the controllers have not confirmed the switch-over");
     }
     agent.tell(AgentMessage::HandedOver);
 }

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 
 use crate::actors::state::Saved;
 use crate::env::Env;
-use crate::ha::member::record::{MemberRecord, Stage, FORMAT};
+use crate::ha::member::record::{FORMAT, MemberRecord, Stage};
 use crate::proto::body::config_files::ConfigFile;
 #[cfg(feature = "operations")]
-use crate::proto::controller::{Recovery, FORMER_GROUPS_MAX};
+use crate::proto::controller::{FORMER_GROUPS_MAX, Recovery};
 
 /// A store's `config/member.json`, with the record last saved in it.
 pub(crate) struct MemberFile {

@@ -12,8 +12,8 @@ mod waiting;
 
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::select;
@@ -30,12 +30,12 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::failover::Failover;
 use crate::actors::ha::{FollowState, SettingsCopy};
 use crate::actors::state::options::checked_retention_policy;
-use crate::actors::state::{lock, Log, Node, Replication, Tables};
+use crate::actors::state::{Log, Node, Replication, Tables, lock};
 use crate::broker::role::MASTER_ID;
 use crate::env::spawn;
+use crate::ha::member::Member;
 use crate::ha::member::heartbeat::Start;
 use crate::ha::member::messages::{Event, Facts};
-use crate::ha::member::Member;
 use crate::ha::standby::with_learner;
 use crate::proto::controller::Fitness;
 
@@ -185,11 +185,7 @@ fn fitness_of_certificate(node: &Node) -> Fitness {
     let is_invalid = node.entrance.as_ref().is_some_and(|entrance| entrance.expiry().is_invalid());
     // The others judge the certificate by their own clocks.
     let is_clock_wrong = node.env.checked_clock.as_ref().is_some_and(|clock| clock.skew_ms().is_some());
-    if is_invalid && !is_clock_wrong {
-        Fitness::InvalidCertificate
-    } else {
-        Fitness::Fit
-    }
+    if is_invalid && !is_clock_wrong { Fitness::InvalidCertificate } else { Fitness::Fit }
 }
 
 impl Agent {

@@ -10,9 +10,9 @@ use super::{FlusherArguments, Submission};
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::Done;
-use crate::broker::role::MASTER_ID;
 use crate::broker::Effect;
-use crate::env::{spawn, Canary};
+use crate::broker::role::MASTER_ID;
+use crate::env::{Canary, spawn};
 
 /// The in-sync set's acknowledgement of the table changes in one commit of the flusher. `None` if none is needed.
 pub(super) struct Confirmation(Option<Shared<BoxFuture<'static, Result<(), NotConfirmed>>>>);

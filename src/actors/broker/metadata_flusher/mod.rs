@@ -21,11 +21,11 @@ use super::registration::RegistrarHandle;
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, SharedOffsets, Tables};
+use crate::broker::Effect;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
-use crate::broker::Effect;
-use crate::env::{offload_if_many, spawn, Canary, ConnectionId, LogLimit, Pass};
+use crate::env::{Canary, ConnectionId, LogLimit, Pass, offload_if_many, spawn};
 
 /// How often clients whose heartbeats have expired are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use crate::actors::state::Node;
 use crate::config::broker::{BrokerSettings, Conflict, SetError, Update, UpdateError};

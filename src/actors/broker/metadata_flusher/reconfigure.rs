@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use super::next_start::{self, HOST_KEYS};
 use super::FlusherArguments;
+use super::next_start::{self, HOST_KEYS};
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;

@@ -8,10 +8,10 @@ use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::broker::timed::Apache;
 use crate::actors::state::Log;
 use crate::broker::pop::apache::{InFlight, REVIVE_GROUP};
-use crate::broker::pop::{attempts, decode, Book, JournalError, Ledger, Op, Replay, Stored, INVISIBLE_MS_MAX};
+use crate::broker::pop::{Book, INVISIBLE_MS_MAX, JournalError, Ledger, Op, Replay, Stored, attempts, decode};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::env::{Canary, Millis, Threshold};
-use crate::proto::message::{names, properties, system, RecordView};
+use crate::proto::message::{RecordView, names, properties, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{Boundary, ConsumeQueue, StoreError};
 
@@ -47,11 +47,12 @@ pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<
     each_record(log, &journal, offsets, |view| {
         last_written = view.store_timestamp();
         let Some((replay_from, mut ops)) = decoded(view)? else { return Ok(()) };
-        if let [Op::DeadLetter { bytes, .. }] = ops[..] {
-            if !node.env.canary(Canary::PopDeadLetterUnchecked) && !is_before_dead_letter(log, view, bytes)? {
-                crate::sometimes!("a crash took the dead letter of a POP message");
-                ops.clear();
-            }
+        if let [Op::DeadLetter { bytes, .. }] = ops[..]
+            && !node.env.canary(Canary::PopDeadLetterUnchecked)
+            && !is_before_dead_letter(log, view, bytes)?
+        {
+            crate::sometimes!("a crash took the dead letter of a POP message");
+            ops.clear();
         }
         let offset = view.queue_offset().0;
         let position = view.physical_offset();

@@ -5,20 +5,20 @@
 
 mod load;
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::flushed_progress::FlushedProgress;
 use crate::actors::log_writer::{Appended, Durability};
-use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables};
-use crate::broker::pop::{attempts, dead_letter_op_record, records, Incarnation, Ledger, Number, Op, Turn};
+use crate::actors::state::{DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables, store_failure};
+use crate::broker::pop::{Incarnation, Ledger, Number, Op, Turn, attempts, dead_letter_op_record, records};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{offload, pause_point, Canary, Point};
-use crate::proto::message::{seal, system};
+use crate::env::{Canary, Point, offload, pause_point};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{seal, system};
 use crate::store::{AppendBatch, StoreError, SystemTopic, Trouble};
 
 /// How often the POP groups' progress is copied to the consumer offset table, while any ledger exists.

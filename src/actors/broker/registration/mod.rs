@@ -27,12 +27,12 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
-use self::request::{reach, register_on, report_fenced, unregistration, Notice, Refused};
+use self::request::{Notice, Refused, reach, register_on, report_fenced, unregistration};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
-use crate::env::{only_name, spawn, Clock, LogLimit, Millis, Pinned};
+use crate::env::{Clock, LogLimit, Millis, Pinned, only_name, spawn};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};

@@ -7,20 +7,20 @@ use std::time::Duration;
 use crate::actors::by_name;
 use crate::actors::state::options::boot_options;
 use crate::actors::state::{Node, Tables};
-use crate::broker::topics::{hide_switched_off, Rows};
+use crate::broker::topics::{Rows, hide_switched_off};
 use crate::config::broker::BrokerConfig;
-use crate::env::{offload_if_many, Millis};
+use crate::env::{Millis, offload_if_many};
 use crate::nameserver::{
-    Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTRANKED_BY,
+    COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, Master, OUTRANKED_BY,
     OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS,
 };
-use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
+use crate::net::{ConnectionHandle, NoRequests, Output, OwnedConnection, Service, connect};
 use crate::proto::body::small::KvTable;
 use crate::proto::body::unrouted::UnroutedBroker;
-use crate::proto::body::{from_slice, to_vec, RegisterBrokerBody};
+use crate::proto::body::{RegisterBrokerBody, from_slice, to_vec};
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, UnregisterBroker};
-use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
+use crate::proto::remoting::{Command, Head, RawFrame, own_request, request, response};
 
 /// The timeout for connecting to a NameServer.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);

@@ -13,14 +13,14 @@ use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use futures::pin_mut;
 
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::failover::Failover;
 use crate::actors::state::{Node, Replication, Tables};
-use crate::broker::locks::{HEARD_WITHIN_MS, MASTER_LEASE_MS};
 use crate::broker::Effect;
+use crate::broker::locks::{HEARD_WITHIN_MS, MASTER_LEASE_MS};
 use crate::env::Canary;
 
 /// The timeout of the whole check. Clients wait only a second for their locks.

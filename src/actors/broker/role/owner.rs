@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::promotion::{nodes_needed, PromotionHandle};
+use super::promotion::{PromotionHandle, nodes_needed};
 use crate::actors::broker::delayed::{self, DelayHandle};
 use crate::actors::broker::following;
 use crate::actors::broker::handle::{Promoted, RoleHandle, RoleMessage};
@@ -15,7 +15,7 @@ use crate::actors::broker::promotion_record::forget_role;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::timed::TimerHandle;
-use crate::actors::state::{lock, Log, Node, Replication, Tables};
+use crate::actors::state::{Log, Node, Replication, Tables, lock};
 use crate::broker::Effect;
 use crate::env::spawn;
 use crate::ha::leadership::{Command, Event, Leadership, NotPromoted};

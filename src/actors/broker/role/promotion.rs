@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 use futures::pin_mut;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -32,17 +32,17 @@ use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::transaction_checker::TransactionHandle;
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::options::boot_options;
-use crate::actors::state::{sent_lately, Log, Node, Replication, Tables};
-use crate::broker::role::{Step, MASTER_ID};
+use crate::actors::state::{Log, Node, Replication, Tables, sent_lately};
 use crate::broker::Effect;
+use crate::broker::role::{MASTER_ID, Step};
 use crate::env::Canary;
 use crate::ha::group::ReplicaGroup;
-use crate::ha::leadership::promotion::{doubts, participants, OtherSlave};
 use crate::ha::leadership::Event;
+use crate::ha::leadership::promotion::{OtherSlave, doubts, participants};
+use crate::proto::PhysicalOffset;
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
-use crate::proto::remoting::{own_request, Command};
-use crate::proto::PhysicalOffset;
+use crate::proto::remoting::{Command, own_request};
 use crate::store::deduplication::Windows;
 use crate::store::epoch::{Epochs, Lineage};
 

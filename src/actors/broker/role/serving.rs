@@ -35,9 +35,5 @@ pub(crate) async fn check_master(node: &Node, tables: &Tables, replication: &Rep
         }
         None => is_still_master(node, tables, replication).await,
     };
-    if is_confirmed || node.env.canary(Canary::CutOffMasterPassesProbe) {
-        Ok(())
-    } else {
-        Err(NotServing::CutOff)
-    }
+    if is_confirmed || node.env.canary(Canary::CutOffMasterPassesProbe) { Ok(()) } else { Err(NotServing::CutOff) }
 }

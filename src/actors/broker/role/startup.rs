@@ -16,14 +16,14 @@ use futures::future::join_all;
 
 use crate::actors::address::Stopping;
 use crate::actors::broker::handle::RoleHandle;
-use crate::actors::broker::members::{all_others, all_slaves, ask, standing_of, LIMIT};
+use crate::actors::broker::members::{LIMIT, all_others, all_slaves, ask, standing_of};
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::env::{Canary, Env, Retry};
-use crate::ha::leadership::startup::{succession, MasterLog, Member, SlaveLog, Succession};
 use crate::ha::leadership::Event;
+use crate::ha::leadership::startup::{MasterLog, Member, SlaveLog, Succession, succession};
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
-use crate::proto::pages::{Pages, PAGE_BYTES};
+use crate::proto::pages::{PAGE_BYTES, Pages};
 use crate::proto::remoting::own_request;
 use crate::proto::remoting::requests::KeptOffsetsResponse;
 use crate::store::FlushMode;

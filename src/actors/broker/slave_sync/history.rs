@@ -5,14 +5,14 @@
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Result};
+use anyhow::{Result, bail, ensure};
 
 use crate::actors::ha::{FollowState, HaState};
 use crate::actors::locking::lock;
 use crate::env::{Canary, Retry};
 use crate::net::{ConnectionHandle, OwnedConnection, Remote, RemoteLimits};
-use crate::proto::body::{from_slice, HaRuntimeInfo};
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::body::{HaRuntimeInfo, from_slice};
+use crate::proto::remoting::{Command, request, response};
 use crate::store::epoch::Epochs;
 
 const RESPONSE_LIMIT: Duration = Duration::from_secs(3);

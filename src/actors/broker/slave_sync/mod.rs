@@ -15,11 +15,11 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-pub(crate) use self::elected::stamps;
 use self::elected::Mirror;
+pub(crate) use self::elected::stamps;
+use self::manual::Poller;
 use self::manual::poll::Copied;
 pub use self::manual::poll::{header, marks};
-use self::manual::Poller;
 use super::delayed::DelayHandle;
 use super::registration::RegistrarHandle;
 use crate::actors::address::{Address, Stopping};

@@ -6,20 +6,20 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, Context, Result};
+use anyhow::{Context, Result, anyhow, bail};
 use futures::future::select;
 
 use super::history::MasterConnection;
-use crate::access::{sealed, Table};
+use crate::access::{Table, sealed};
 use crate::actors::ha::HaState;
 use crate::actors::security::Upstream;
 use crate::actors::state::Node;
 use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
-use crate::env::{spawn, Canary, Retry};
-use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::env::{Canary, Retry, spawn};
+use crate::net::{ConnectionHandle, NoRequests, OwnedConnection, connect};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::WaitAccessChange;
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::remoting::{Command, own_request, request, response};
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);

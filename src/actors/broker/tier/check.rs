@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{stream, StreamExt};
+use futures::{StreamExt, stream};
 
+use super::TierParts;
 use super::jobs::Job;
 use super::rebuild::rebuild;
-use super::TierParts;
 use crate::actors::broker::role::serving::check_master;
 use crate::actors::state::tier::{Concern, Tier, TierHandle};
-use crate::broker::tier::{needed, HOUR_MS};
-use crate::env::{offload, spawn, Listed};
+use crate::broker::tier::{HOUR_MS, needed};
+use crate::env::{Listed, offload, spawn};
 use crate::proto::tier::{Catalog, CheckReport, Name, Object};
-use crate::store::tier::{verify, Follower, Objects, TierError};
+use crate::store::tier::{Follower, Objects, TierError, verify};
 
 const FINDINGS_MAX: usize = 100;
 const READS_MAX: usize = 4;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::try_join;
-use futures::{stream, StreamExt, TryStreamExt};
+use futures::{StreamExt, TryStreamExt, stream};
 
 use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
-use crate::broker::tier::{Expiry, Work, HOUR_MS, RANGES_MAX};
-use crate::env::{invariant, offload, Millis, Retry};
+use crate::broker::tier::{Expiry, HOUR_MS, RANGES_MAX, Work};
+use crate::env::{Millis, Retry, invariant, offload};
 use crate::maps::CollectMap;
 use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
-use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
+use crate::store::tier::{Backup, Head, Objects, Packer, QueueIndex, TierError, tail};
 
 /// The most PUT requests that a job has in flight.
 const PUTS_MAX: usize = 2;
@@ -125,7 +125,7 @@ impl Job {
             match self.objects.read(object.name, 0..object.len.min(64), |_| Ok(())).await {
                 Err(error) if error.is_missing_or_corrupt() => missing = missing.or(Some(error)),
                 found => {
-                    return found.map(|()| missing.iter().for_each(|it| self.tier.note(Concern::Damage, Some(it))))
+                    return found.map(|()| missing.iter().for_each(|it| self.tier.note(Concern::Damage, Some(it))));
                 }
             }
         }

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use crate::actors::broker::members::connect_to;
 use crate::actors::state::Node;
 use crate::proto::body::from_slice;
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 use crate::proto::tier::TierStatus;
 
 const LIMIT: Duration = Duration::from_secs(1);

@@ -23,10 +23,10 @@ use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::offloaded::Offloaded;
 use crate::actors::state::tier::{Concern, TierMessage};
 use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::broker::tier::{must_rewrite_state, LogFacts, RESTORE_PAUSE_MS};
-use crate::env::{pause_point, Canary, Millis, Point};
+use crate::broker::tier::{LogFacts, RESTORE_PAUSE_MS, must_rewrite_state};
+use crate::env::{Canary, Millis, Point, pause_point};
 use crate::proto::tier::{Catalog, Change, Dropped};
-use crate::store::tier::{journal, Follower, TierError};
+use crate::store::tier::{Follower, TierError, journal};
 
 const TICK_MS: u64 = 1_000;
 /// The tick interval while a backup or a catalog change waits for an fsync or for slaves.
@@ -146,11 +146,7 @@ impl State {
         worker.tier.note(Concern::Catalog, flaw.map(|flaw| format!("{flaw}; {cure}")));
         worker.report(&facts, writes, flaw.is_some() && self.follower.restored().0);
         let tick = TICK_MS.min(node.settings().extra.tiered_backup_interval);
-        if worker.is_waiting() || self.follower.is_waiting() {
-            tick.min(SHORT_TICK_MS)
-        } else {
-            tick
-        }
+        if worker.is_waiting() || self.follower.is_waiting() { tick.min(SHORT_TICK_MS) } else { tick }
     }
 
     async fn advance(&mut self) -> Result<(), TierError> {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use crate::proto::tier::{Added, Catalog, Change, Dropped, Kept, KeptBackup, LogRange, Name, Object, Trash};
-use crate::store::tier::{Backup, Head, Objects, QueueIndex, TierError};
 use crate::store::Store;
+use crate::store::tier::{Backup, Head, Objects, QueueIndex, TierError};
 
 /// Builds a catalog from the bucket's objects. Fails if the bucket may lack messages, since consumers would skip them.
 /// `progress` gets the number of index reads done, and their total.

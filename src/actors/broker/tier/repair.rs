@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::jobs::Job;
 use crate::env::offload;
 use crate::proto::tier::{LogRange, Name};
-use crate::store::tier::{tail, Head, Packer, QueueIndex, TierError, BLOCK_SIZES};
+use crate::store::tier::{BLOCK_SIZES, Head, Packer, QueueIndex, TierError, tail};
 
 impl Job {
     /// Uploads the object `name` again from the local log. Returns `Ok(false)` if the same bytes cannot be reproduced.

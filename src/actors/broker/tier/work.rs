@@ -6,12 +6,12 @@ use std::sync::Arc;
 use futures::future::{AbortHandle, Abortable, OptionFuture};
 use ractor::ActorRef;
 
-use super::jobs::Job;
 use super::TierParts;
+use super::jobs::Job;
 use crate::actors::state::tier::{Concern, Tier, TierMessage};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
-use crate::env::{spawn, Canary, Millis};
+use crate::env::{Canary, Millis, spawn};
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped, Shortening};
@@ -346,7 +346,9 @@ impl Worker {
             let what =
                 topic.as_ref().map_or("the default retention".to_owned(), |topic| format!("the retention of {topic}"));
             match due.map(|due| due.since(wall).div_ceil(rules::HOUR_MS as u64)) {
-                Some(left) => format!("{what} goes from {hours} to {new_hours} hours within {left} hours, unless it is raised again"),
+                Some(left) => format!(
+                    "{what} goes from {hours} to {new_hours} hours within {left} hours, unless it is raised again"
+                ),
                 None => format!(
                     "{what} is {hours} hours, and tieredStoreFileReservedTime is {new_hours} here; raise the setting, or run `metaq tier shorten`"
                 ),
@@ -361,7 +363,9 @@ impl Worker {
     fn why_no_backup(&self) -> Option<&'static str> {
         let node = &self.parts.node;
         if node.settings().extra.tiered_store_read_only && node.role.takes_writes() {
-            return Some("this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly");
+            return Some(
+                "this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly",
+            );
         }
         let is_copy = self.parts.log.store.tier.catalog(|catalog| catalog.is_read_only) == Some(true);
         is_copy.then_some("this restored copy takes sends, and makes no backup; if the old brokers are gone for good, run `metaq tier take-over`")

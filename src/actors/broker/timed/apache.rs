@@ -10,12 +10,12 @@ use std::time::Duration;
 use crate::broker::timer::DueSecond;
 use crate::env::{Clock, Millis, OpenMode};
 use crate::net::ConnectionHandle;
-use crate::proto::body::{from_slice, KvTable};
-use crate::proto::remoting::{request, response, Command};
 use crate::proto::QueueOffset;
+use crate::proto::body::{KvTable, from_slice};
+use crate::proto::remoting::{Command, request, response};
+use crate::store::Store;
 use crate::store::config_file::ConfigFile;
 use crate::store::timer::{Pending, PendingKind};
-use crate::store::Store;
 
 /// The length of `config/timercheck`. RocketMQ maps the whole file.
 const FILE_BYTES: usize = 4096;

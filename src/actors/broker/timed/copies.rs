@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::broker::timer::record::{copied_number, TIMER_QUEUE};
-use crate::proto::message::{parse, system, BodyCrc, Parsed};
+use crate::broker::timer::record::{TIMER_QUEUE, copied_number};
+use crate::proto::message::{BodyCrc, Parsed, parse, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::LogScan;
 use crate::store::{ConsumeQueue, Store, StoreError};

@@ -21,8 +21,8 @@ use super::flushed_progress::safe_end;
 use crate::actors::address::Address;
 use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, Tables};
-use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::Timer;
+use crate::broker::timer::record::TIMER_QUEUE;
 use crate::env::{Canary, Millis, Retry};
 use crate::proto::message::system;
 use crate::proto::{PhysicalOffset, QueueOffset};
@@ -32,7 +32,7 @@ use crate::store::{ConsumeQueue, Trouble};
 pub(super) use apache::Apache;
 pub use apache::Progress as ApacheProgress;
 use open::Recovered;
-pub use status::{TimerStatus, RECALLS_PER_SECOND_MAX};
+pub use status::{RECALLS_PER_SECOND_MAX, TimerStatus};
 
 /// How often the timer checks whether the timed messages that it copied to their real topics are fsynced. Only then
 /// does it record them as delivered in the timer log.

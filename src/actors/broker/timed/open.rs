@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use crate::broker::timer::record::{copied_number, TIMER_QUEUE};
 use crate::broker::timer::Timer;
+use crate::broker::timer::record::{TIMER_QUEUE, copied_number};
 use crate::env::Canary;
 use crate::proto::message::system;
 use crate::proto::{PhysicalOffset, QueueOffset};

@@ -8,8 +8,8 @@ use ractor::ActorRef;
 
 use super::apache::Apache;
 use super::{
-    open, OpenTimer, Recovered, State, TimerMessage, Trims, NOTHING, RETRY_MS, SETTLE_EVERY_MS, TRIM_EVERY_MS,
-    TRIM_GROWTH,
+    NOTHING, OpenTimer, RETRY_MS, Recovered, SETTLE_EVERY_MS, State, TRIM_EVERY_MS, TRIM_GROWTH, TimerMessage, Trims,
+    open,
 };
 use crate::actors::broker::deliveries::{Due, Outcome};
 use crate::actors::state::Log;
@@ -17,11 +17,11 @@ use crate::broker::delay::{DueError, DueMessage, Now};
 use crate::broker::timer::record::{self, TIMER_QUEUE};
 use crate::broker::timer::{DueSecond, TimerDue};
 use crate::broker::{Effect, Report};
-use crate::env::{pause_point, Canary, Millis, Threshold};
-use crate::proto::message::{parse, system, BodyCrc, Parsed, RecordView};
+use crate::env::{Canary, Millis, Threshold, pause_point};
+use crate::proto::message::{BodyCrc, Parsed, RecordView, parse, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::timer::PendingKind;
 use crate::store::StoreError;
+use crate::store::timer::PendingKind;
 
 /// The most new timed messages indexed in one round, before the actor handles its other messages.
 const TAKE_IN_MAX: usize = 1024;

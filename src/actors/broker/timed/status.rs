@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use crate::broker::BrokerError;
 use crate::broker::admin::facts::TimerFacts;
 use crate::broker::timer::DueSecond;
-use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::QueueOffset;
 

@@ -5,12 +5,12 @@ use crate::access::{Actions, Need};
 use crate::actors::state::BackCheck;
 use crate::broker::clients::Producer;
 use crate::broker::delay::real_destination;
-use crate::broker::transaction::sender::{Recipients, Sender};
 use crate::broker::transaction::TransactionId;
+use crate::broker::transaction::sender::{Recipients, Sender};
 use crate::env::{Canary, ConnectionId};
 use crate::proto::grpc::handles::is_grpc_half;
 use crate::proto::message::encode::patch_offsets;
-use crate::proto::message::{encode_record, properties, NewRecord, RecordView};
+use crate::proto::message::{NewRecord, RecordView, encode_record, properties};
 use crate::proto::remoting::request;
 
 impl State {

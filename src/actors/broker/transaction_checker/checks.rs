@@ -11,12 +11,12 @@ use super::{Outcomes, State, TransactionMessage};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::broker::transaction::sender::Recipients;
 use crate::broker::transaction::{
-    put_again_edits, CheckRules, Decision, Due, DueKind, Place, TransactionId, ROLL_DISTANCE,
+    CheckRules, Decision, Due, DueKind, Place, ROLL_DISTANCE, TransactionId, put_again_edits,
 };
 use crate::broker::{Effect, Report};
-use crate::env::{debug_invariant, Canary, Threshold};
+use crate::env::{Canary, Threshold, debug_invariant};
 use crate::proto::grpc::handles::with_receipt;
-use crate::proto::message::{hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
+use crate::proto::message::{BodyCrc, NewRecord, Parsed, RecordView, hash, parse, properties, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::AppendBatch;
 

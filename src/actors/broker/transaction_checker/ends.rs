@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use super::resumed::{mark, resumed};
-use super::{outcome_unknown, Done, State, TransactionRequest};
+use super::{Done, State, TransactionRequest, outcome_unknown};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::store_failure;
 use crate::broker::admin::statistics::TopicCounters;
-use crate::broker::delay::{real_destination, DueMessage};
-use crate::broker::transaction::{half_of, transaction_of, Decision, End, Place, TransactionId, Verdict};
+use crate::broker::delay::{DueMessage, real_destination};
+use crate::broker::transaction::{Decision, End, Place, TransactionId, Verdict, half_of, transaction_of};
 use crate::broker::{BrokerError, Effect, Report};
-use crate::env::{debug_invariant, Canary, Threshold};
+use crate::env::{Canary, Threshold, debug_invariant};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::properties::{self, Edit};
-use crate::proto::message::{sys_flag, system, NewRecord};
+use crate::proto::message::{NewRecord, sys_flag, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::AppendBatch;
 
@@ -308,12 +308,12 @@ impl State {
                     Decision::GivenUp => {}
                 }
             }
-            if let Some((item, counters)) = &write.committed {
-                if let Ok(stored) = outcomes.stored(*item) {
-                    self.node.statistics.broker.puts.add(1);
-                    counters.puts.add(1);
-                    counters.put_bytes.add(stored.end.0 - stored.physical.0);
-                }
+            if let Some((item, counters)) = &write.committed
+                && let Ok(stored) = outcomes.stored(*item)
+            {
+                self.node.statistics.broker.puts.add(1);
+                counters.puts.add(1);
+                counters.put_bytes.add(stored.end.0 - stored.physical.0);
             }
             outcome = outcome.and(stored.as_ref().map(drop).map_err(ToString::to_string));
             // The requester may have disconnected.

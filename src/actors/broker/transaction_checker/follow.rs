@@ -8,7 +8,7 @@ use super::{State, Unmoved};
 use crate::actors::broker::restore;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::delay::real_destination;
-use crate::broker::transaction::{half_of, named_by_op, transaction_of, Half, HalfLedger, Place, Progress};
+use crate::broker::transaction::{Half, HalfLedger, Place, Progress, half_of, named_by_op, transaction_of};
 use crate::broker::{Effect, Report};
 use crate::env::{Canary, Millis, Threshold};
 use crate::proto::message::{sys_flag, system};
@@ -290,7 +290,7 @@ mod tests {
     use super::*;
     use crate::broker::transaction::OP_PROPERTIES;
     use crate::config::broker::BrokerSettings;
-    use crate::env::{real, spawn, Point, Retry};
+    use crate::env::{Point, Retry, real, spawn};
     use crate::ha::part_buffer::PartBuffer;
     use crate::proto::message::NewRecord;
     use crate::server::BrokerHandle;

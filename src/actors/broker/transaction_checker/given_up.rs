@@ -6,11 +6,11 @@
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::resumed::resumed;
 use super::State;
+use super::resumed::resumed;
 use crate::actors::state::Log;
-use crate::proto::message::system;
 use crate::proto::QueueOffset;
+use crate::proto::message::system;
 use crate::store::StoreError;
 
 /// The numbers of given-up transactions.

@@ -22,17 +22,17 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::flushed_progress::{safe_end, FlushedProgress};
+use super::flushed_progress::{FlushedProgress, safe_end};
 use super::restore::{self, Unmoved};
 use crate::actors::address::{Address, Stopping};
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::offloaded::Offloaded;
-use crate::actors::state::{lock, store_failure, Log, Node, Peers, QueueCache, Tables};
-use crate::broker::offsets::Who;
-use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
+use crate::actors::state::{Log, Node, Peers, QueueCache, Tables, lock, store_failure};
 use crate::broker::BrokerError;
-use crate::env::{debug_invariant, pause_point, Canary, Millis, Point};
-use crate::proto::message::{hash, system, NewRecord};
+use crate::broker::offsets::Who;
+use crate::broker::transaction::{Decision, HalfLedger, OP_PROPERTIES, OP_TAG, Place, Progress, op_body};
+use crate::env::{Canary, Millis, Point, debug_invariant, pause_point};
+use crate::proto::message::{NewRecord, hash, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::Log;
 use crate::broker::transaction::transaction_of;
-use crate::proto::message::{system, NewRecord};
 use crate::proto::PhysicalOffset;
+use crate::proto::message::{NewRecord, system};
 use crate::store::StoreError;
 
 /// Builds the marker record that precedes `half`. It holds `given_up`, the log position of the resumed message.

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use super::formats::{is_sequence, Ballot, Image, Place, Record};
-use crate::env::{offload, Disk, FileLock, OpenMode};
+use super::formats::{Ballot, Image, Place, Record, is_sequence};
+use crate::env::{Disk, FileLock, OpenMode, offload};
 use crate::store::config_file::sync_names;
-use crate::store::snapshot::{self, Kind, SnapshotError, CONTENT_LEN_MAX};
+use crate::store::snapshot::{self, CONTENT_LEN_MAX, Kind, SnapshotError};
 
 const KIND: Kind = Kind { magic: *b"mqRaftSt", version: 1 };
 const STATE: &str = "state";

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::ChangeMembers;
 
+use super::Proposal;
 use super::formats::Hello;
 use super::site::draw_id;
-use super::survey::{not_listed, Finding, Responses};
+use super::survey::{Finding, Responses, not_listed};
 use super::voter::Voter;
-use super::Proposal;
 use crate::controller::{Change, Step};
 use crate::proto::controller::Group;
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::formats::{is_sequence, Call, Content, Envelope, Message, RaftEntry, RaftVote, Record, Reply, WIRE_VERSION};
+use super::formats::{Call, Content, Envelope, Message, RaftEntry, RaftVote, Record, Reply, WIRE_VERSION, is_sequence};
 use super::serve::decode;
 use crate::controller::Groups;
 use crate::env::Canaries;

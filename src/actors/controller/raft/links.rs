@@ -8,7 +8,7 @@ use super::formats::{Call, Envelope, Hello, Reply, WIRE_VERSION};
 use crate::config::keys::shown;
 use crate::env::{Clock, Env};
 use crate::net::{ConnectionHandle, Remote, RemoteLimits};
-use crate::proto::remoting::{own_request, response, Command};
+use crate::proto::remoting::{Command, own_request, response};
 
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(1);
 const LIMITS: RemoteLimits = RemoteLimits {

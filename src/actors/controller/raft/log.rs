@@ -10,11 +10,11 @@ use futures::future::select;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogState, RaftLogReader};
 
+use super::Types;
 use super::files::Files;
 use super::formats::{RaftEntry, RaftLogId, RaftVote, Record};
-use super::Types;
 use crate::actors::locking::lock;
-use crate::env::{spawn, Clock};
+use crate::env::{Clock, spawn};
 
 /// How long a leader waits for its own fsync before it sends an entry. The other voters can commit it without the
 /// leader's copy, and a change of a replica group is most urgent when a disk is slow.

@@ -29,27 +29,27 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::future::{join, join_all, select, Either};
 use futures::FutureExt;
+use futures::future::{Either, join, join_all, select};
 use openraft::ReadPolicy;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
-pub(crate) use self::files::folder_in;
 use self::files::Files;
+pub(crate) use self::files::folder_in;
 #[cfg(feature = "operations")]
 pub(crate) use self::files::{former_groups, has_state, set_state_aside};
 use self::formats::Call;
 pub(crate) use self::founding::Founding;
 pub(crate) use self::links::address_in_cluster;
 use self::network::STORE_LIMIT;
-use self::runtime::{scoped, EnvRuntime};
+use self::runtime::{EnvRuntime, scoped};
 use self::site::Site;
 use self::voter::{End, Voter};
 use super::relay::Relayed;
 use super::{Declined, Observation, Observer, Status};
 use crate::controller::{Change, Groups, Refusal};
-use crate::env::{spawn, Env};
+use crate::env::{Env, spawn};
 use crate::proto::controller::{ControllerChange, ControllerReport};
 
 /// The pause before the Raft state file is reopened after a failure.

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
@@ -14,11 +14,11 @@ use openraft::raft::{
 };
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
 
+use super::Types;
 use super::files::Files;
 use super::formats::{Call, Image, Message, RaftSnapshot, RaftVote, Reply};
-use super::links::{Links, CALL_LIMIT, UNEXPECTED};
+use super::links::{CALL_LIMIT, Links, UNEXPECTED};
 use super::peers::{Peers, REVERTED};
-use super::Types;
 use crate::actors::locking::lock;
 use crate::env::{Canaries, Canary};
 

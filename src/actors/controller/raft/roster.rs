@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use openraft::{ChangeMembers, ReadPolicy};
 
+use super::Id;
 use super::formats::{Call, Hello, Message};
 use super::links::CALL_LIMIT;
 use super::serve::text;
 use super::survey::{list, misled, other_cluster};
 use super::voter::Voter;
-use super::Id;
-use crate::config::controller::{check_peer, CONTROLLERS_MAX};
-use crate::env::{name_and_port, Retry};
+use crate::config::controller::{CONTROLLERS_MAX, check_peer};
+use crate::env::{Retry, name_and_port};
 
 /// How long [`Voter::add`] waits for the new controller to catch up with the log.
 const LEARN_LIMIT: Duration = Duration::from_secs(8);

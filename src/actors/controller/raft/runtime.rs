@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::channel::oneshot;
 use futures::FutureExt;
+use futures::channel::oneshot;
 use openraft_rt::AsyncRuntime;
-use raft_rand::rngs::SmallRng;
-use raft_rand::SeedableRng;
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
 
 use super::channels::{Channels, Lock};
 use crate::env::{BoxFuture, Env};

@@ -1,10 +1,10 @@
 //! Serves the requests of other controllers.
 
-use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use openraft::Snapshot;
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use serde::Deserialize;
 
-use super::formats::{is_sequence, Ballot, Call, Envelope, Hello, Message, Place, Reply, WIRE_VERSION};
+use super::formats::{Ballot, Call, Envelope, Hello, Message, Place, Reply, WIRE_VERSION, is_sequence};
 use super::voter::Voter;
 use super::{Id, Observation, Served};
 

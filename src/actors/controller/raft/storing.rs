@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::{join, join_all, select, Either};
+use futures::future::{Either, join, join_all, select};
 use openraft::ReadPolicy;
 
 use super::formats::{Call, Message, Roster};

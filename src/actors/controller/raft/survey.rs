@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::formats::Hello;
 use super::Id;
+use super::formats::Hello;
 use crate::config::keys::shown;
 use crate::env::name_and_port;
 
@@ -121,7 +121,9 @@ fn first_start(own: &Hello, responded: &[(&String, &Hello)], silent: &str) -> Fi
                     unless_stale(address)
                 )
             } else {
-                format!("{first} and {address} have copies of one folder controller/. Stop one, remove its copy and start it")
+                format!(
+                    "{first} and {address} have copies of one folder controller/. Stop one, remove its copy and start it"
+                )
             });
         }
     }

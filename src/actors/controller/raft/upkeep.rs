@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
+use super::Id;
 use super::founding;
 use super::site::draw_id;
-use super::survey::{is_unverified, judge, list, Finding, Responses};
+use super::survey::{Finding, Responses, is_unverified, judge, list};
 use super::voter::Voter;
-use super::Id;
 use crate::env::Canary;
 use crate::maps::CollectMap;
 
@@ -65,10 +65,10 @@ impl Voter {
                 self.survey(&mut logged.absent, clock.monotonic() >= began + FOUND_AFTER).await;
                 surveyed = Some(clock.monotonic());
             }
-            if let Some(_changing) = self.changing.try_lock().ok().filter(|_| self.leads()) {
-                if let Err(reason) = self.settle().await {
-                    tracing::debug!(reason, "the change of the controllers has to wait");
-                }
+            if let Some(_changing) = self.changing.try_lock().ok().filter(|_| self.leads())
+                && let Err(reason) = self.settle().await
+            {
+                tracing::debug!(reason, "the change of the controllers has to wait");
             }
             clock.sleep(PAUSE).await;
         }

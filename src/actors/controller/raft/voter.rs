@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use openraft::{Config, Raft, RaftMetrics, SnapshotPolicy};
 use openraft_rt::WatchReceiver;
 use tokio::sync::Notify;

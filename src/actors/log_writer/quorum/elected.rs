@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use tokio::sync::Notify;
 
 use super::Quorum;

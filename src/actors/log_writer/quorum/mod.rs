@@ -84,11 +84,7 @@ impl Quorum {
 
     /// Like [`Quorum::needed`], but tells whether that number will rise with the first slave.
     pub(crate) fn rule(&self) -> Needed {
-        if self.is_for_member() {
-            Needed::Now(self.needed())
-        } else {
-            self.replicas().needed()
-        }
+        if self.is_for_member() { Needed::Now(self.needed()) } else { self.replicas().needed() }
     }
 
     /// Changes how many replicas must have a record. Ignored with automatic failover, where the in-sync set decides.

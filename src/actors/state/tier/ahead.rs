@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::reader::name_of;
 use super::Tier;
+use super::reader::name_of;
 use crate::actors::state::lock;
 use crate::env::spawn;
 use crate::proto::tier::LogRange;
-use crate::store::tier::{Block, BlockEntry, Flaw, Key, TierError, Value};
 use crate::store::ConsumeQueue;
+use crate::store::tier::{Block, BlockEntry, Flaw, Key, TierError, Value};
 
 /// The most queues with a read-ahead in progress.
 const TASKS_MAX: usize = 64;

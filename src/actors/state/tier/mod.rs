@@ -15,8 +15,8 @@ use crate::actors::address::{Address, Stopping};
 use crate::broker::tier::Work;
 use crate::env::{Env, Millis, Retry};
 use crate::proto::tier::{Catalog, Change, Name, Object, TierRetentionPolicy, TierStatus};
-use crate::store::tier::{Objects, TierError};
 use crate::store::Store;
+use crate::store::tier::{Objects, TierError};
 
 /// How long a failed read from the bucket is reported, unless a later read succeeds.
 const READ_FAILURE_MS: u64 = 600_000;

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::channel::oneshot;
-use futures::future::{select, Either, FutureExt, Shared};
+use futures::future::{Either, FutureExt, Shared, select};
 use tokio::sync::Semaphore;
 
 use super::Tier;
-use crate::actors::state::{lock, Lane};
+use crate::actors::state::{Lane, lock};
 use crate::broker::tier::Readers;
-use crate::env::{spawn, Millis};
+use crate::env::{Millis, spawn};
 use crate::proto::tier::{LogRange, Name, QueueName};
 use crate::store::tier::{Block, BlockEntry, Flaw, Head, Key, QueueIndex, TierError, Value};
 use crate::store::{ConsumeQueue, StoreError};

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::reader::{name_of, Load};
 use super::Tier;
+use super::reader::{Load, name_of};
 use crate::actors::state::{Lane, Log};
-use crate::env::{spawn, Millis};
+use crate::env::{Millis, spawn};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::tier::{Block, Head, PositionPage, TierError, Value};
 use crate::store::{Boundary, ConsumeQueue, StoreError};

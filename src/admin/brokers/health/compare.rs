@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::phrases::listed;
-use crate::admin::text::{sentence, Value};
+use crate::admin::text::{Value, sentence};
 use crate::config::broker::budgets;
 use crate::maps::CollectMap;
 use crate::proto::body::access::{AclInfo, UserInfo};

@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 use futures::future::join;
 use futures::stream::{self, StreamExt};
 
-use super::compare::{self, Settings, Side, Table, INNER_CREDENTIALS};
+use super::compare::{self, INNER_CREDENTIALS, Settings, Side, Table};
 use super::findings::State;
-use super::{drift, unsynced, HealthCheck, PROBES_MAX};
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, words, Sentence, Value};
-use crate::admin::topics::Kinds;
+use super::{HealthCheck, PROBES_MAX, drift, unsynced};
 use crate::admin::Cluster;
+use crate::admin::brokers::Broker;
+use crate::admin::text::{Sentence, Value, sentence, words};
+use crate::admin::topics::Kinds;
 use crate::broker::admin::digests;
 use crate::broker::admin::health::{FENCED, FLUSH_DISK_TYPE};
 use crate::config::{promises, properties};
 use crate::maps::CollectMap;
-use crate::proto::body::permission::is_writable;
 use crate::proto::body::BrokerData;
+use crate::proto::body::permission::is_writable;
 
 /// The most bytes of a broker's consumer group table that are read: about 1,200 groups.
 const GROUPS_BYTES: usize = 512 << 10;

@@ -1,7 +1,7 @@
 //! Groups the settings in which two servers differ by the step that makes them equal.
 
 use super::compare::{self, Settings};
-use crate::admin::text::{sentence, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence};
 use crate::config::broker::{BrokerConfig, SEGMENT_SIZE_KEY};
 use crate::config::controller::ControllerConfig;
 
@@ -30,7 +30,9 @@ pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec
         (Remedy::Restart, sentence!("no request can change that: start both with the same value")),
         (
             Remedy::NewStore,
-            sentence!("a store keeps its file sizes: give this slave a new folder and the master's value, and keep the old folder until it has caught up"),
+            sentence!(
+                "a store keeps its file sizes: give this slave a new folder and the master's value, and keep the old folder until it has caught up"
+            ),
         ),
     ];
     let differing = |kind: Remedy| compare::settings(both, |key| is_shared(key) && remedy(key) == kind);

@@ -4,10 +4,10 @@ use super::findings::{Finding, State};
 use super::margin;
 use super::phrases::{all_of, reported};
 use super::reach::Reach;
+use crate::admin::brokers::Broker;
 use crate::admin::brokers::controllers::no_majority;
 use crate::admin::brokers::memberships::{Membership, Unlisted};
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::client::Controllers;
 use crate::proto::controller::{GroupReport, Twin};
 

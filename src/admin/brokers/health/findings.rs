@@ -8,7 +8,7 @@ use super::failover;
 use super::phrases::reported;
 use crate::admin::brokers::Broker;
 use crate::admin::record::Cell;
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::broker::admin::health::{ERROR_PREFIX, FENCED, FREE_OF_ENOUGH, WARNING_PREFIX};
 use crate::client::Error;
 

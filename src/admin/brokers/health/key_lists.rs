@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::{join_all, try_join_all};
 
 use super::{HealthCheck, State};
-use crate::admin::text::{sentence, words, Sentence, Value};
 use crate::admin::Cluster;
-use crate::proto::key_queues::{parse, KeyQueues};
+use crate::admin::text::{Sentence, Value, sentence, words};
+use crate::proto::key_queues::{KeyQueues, parse};
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
 /// How many topics' routes are looked up. Topics whose entries differ between NameServers come first.

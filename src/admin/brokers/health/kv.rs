@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join_all, try_join_all};
 
-use super::findings::State;
 use super::HealthCheck;
-use crate::admin::text::{sentence, words, Value};
+use super::findings::State;
 use crate::admin::Cluster;
+use crate::admin::text::{Value, sentence, words};
 use crate::proto::message::system::{ORDER_TOPIC_CONFIG, OWN_KV_PREFIX};
 
 /// How many namespaces are read, and how many keys are reported.

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::HealthCheck;
 use super::findings::State;
 use super::phrases::named;
-use super::HealthCheck;
-use crate::admin::brokers::retire::key_lists;
-use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
+use crate::admin::brokers::retire::key_lists;
+use crate::admin::text::{Value, sentence, words};
 use crate::client::{Controllers, KnownGroups};
 
 pub async fn rows(cluster: &Cluster, known: &KnownGroups) -> Vec<HealthCheck> {

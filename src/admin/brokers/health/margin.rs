@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::phrases::any_of;
-use crate::admin::brokers::{host, Broker};
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::brokers::{Broker, host};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::client::Controllers;
 use crate::config::values;
 use crate::proto::controller::{Group, GroupReport};

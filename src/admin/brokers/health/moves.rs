@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::findings::State;
 use super::HealthCheck;
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, words, Value};
+use super::findings::State;
 use crate::admin::Cluster;
+use crate::admin::brokers::Broker;
+use crate::admin::text::{Value, sentence, words};
 use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::client::REPLACEMENTS;
 use crate::env::Canary;

@@ -4,9 +4,9 @@ use futures::future::join_all;
 
 use super::compare::{self, Settings};
 use super::findings::State;
-use super::{drift, HealthCheck};
-use crate::admin::text::sentence;
+use super::{HealthCheck, drift};
 use crate::admin::Cluster;
+use crate::admin::text::sentence;
 use crate::config::properties;
 use crate::maps::CollectMap;
 

@@ -3,9 +3,9 @@
 
 use super::phrases::named;
 use super::{HealthCheck, State};
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
+use crate::admin::brokers::Broker;
+use crate::admin::text::{Value, sentence, words};
 use crate::proto::remoting::Reason;
 
 pub(super) fn row(cluster: &Cluster, all: &[Broker]) -> Option<HealthCheck> {

@@ -4,13 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::HealthCheck;
 use super::findings::State;
 use super::hosts::HostNames;
 use super::phrases::listed;
-use super::HealthCheck;
 use crate::admin::brokers::links::{BrokenLink, Reports};
-use crate::admin::brokers::{host, Broker};
-use crate::admin::text::{sentence, Sentence, Value};
+use crate::admin::brokers::{Broker, host};
+use crate::admin::text::{Sentence, Value, sentence};
 use crate::proto::body::peers::{PeerRefusal, PeerReport};
 
 /// One row for each of metaq's brokers that another server does not accept, or that does not accept that server.

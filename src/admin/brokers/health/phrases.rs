@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use crate::admin::text::{sentence, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence};
 
 /// The most items that [`named`] shows.
 const NAMED_MAX: usize = 10;

@@ -2,13 +2,13 @@
 
 use futures::future::join_all;
 
-use super::findings::{Finding, State};
 use super::HealthCheck;
-use crate::admin::text::{sentence, Sentence, Value};
+use super::findings::{Finding, State};
 use crate::admin::Cluster;
+use crate::admin::text::{Sentence, Value, sentence};
 use crate::client::Error;
 use crate::proto::body::peers::TEST_BYTES;
-use crate::proto::remoting::{response, Reason};
+use crate::proto::remoting::{Reason, response};
 
 /// One row for each replica group that is registered.
 pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all};
 
-use crate::admin::brokers::responds;
 use crate::admin::Cluster;
+use crate::admin::brokers::responds;
 use crate::client::Controllers;
 use crate::config::{properties, values};
 

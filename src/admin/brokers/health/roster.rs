@@ -1,9 +1,9 @@
 //! Health findings about replica groups that are missing from the cluster, or have missed changes.
 
+use super::HealthCheck;
 use super::findings::State;
 use super::phrases::{any_of, named};
-use super::HealthCheck;
-use crate::admin::text::{sentence, words, Value};
+use crate::admin::text::{Value, sentence, words};
 use crate::client::KnownGroups;
 
 /// Reports replica groups that are down or have pending changes. A group whose loss is already in the `reported` rows

@@ -8,12 +8,12 @@ use futures::stream::{self, StreamExt};
 use super::findings::State;
 use super::phrases::named;
 use super::{HealthCheck, PROBES_MAX};
-use crate::admin::brokers::Broker;
-use crate::admin::text::{sentence, words, Value};
 use crate::admin::Cluster;
+use crate::admin::brokers::Broker;
+use crate::admin::text::{Value, sentence, words};
 use crate::config::properties;
-use crate::proto::body::permission::{is_readable, is_writable};
 use crate::proto::body::TopicRouteData;
+use crate::proto::body::permission::{is_readable, is_writable};
 
 /// Reports read-only routes. `nameservers` are the NameServers that respond.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {

@@ -6,20 +6,20 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::{join3, join_all};
+use futures::future::{join_all, join3};
 
-use super::findings::{Finding, State};
 use super::HealthCheck;
-use crate::admin::brokers::links::{BrokenLink, Reports};
-use crate::admin::brokers::{host, within, Broker, Survey};
-use crate::admin::text::{sentence, Sentence, Value};
+use super::findings::{Finding, State};
 use crate::admin::Cluster;
+use crate::admin::brokers::links::{BrokenLink, Reports};
+use crate::admin::brokers::{Broker, Survey, host, within};
+use crate::admin::text::{Sentence, Value, sentence};
 use crate::broker::admin::health::GRPC_PORT;
-use crate::client::grpc::{Channel, GrpcError};
 use crate::client::Error;
+use crate::client::grpc::{Channel, GrpcError};
 use crate::config::properties;
 use crate::env::Canary;
-use crate::proto::grpc::{code, QueryRouteRequest, Resource};
+use crate::proto::grpc::{QueryRouteRequest, Resource, code};
 use crate::proto::remoting::response;
 
 const GRPC_LIMIT: Duration = Duration::from_secs(3);

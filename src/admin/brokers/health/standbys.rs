@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::HealthCheck;
 use super::findings::{Finding, State};
 use super::phrases::{named, reported};
-use super::HealthCheck;
 use crate::admin::brokers::standbys::BEHIND_WARNS_MS;
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::client::KnownGroups;
 use crate::proto::standby::{StandbyLag, StandbyStatus};
 

@@ -6,8 +6,8 @@ use crate::admin::brokers::memberships;
 use crate::admin::text::Value;
 use crate::config::broker::BrokerSettings;
 use crate::config::properties;
-use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
 use crate::proto::body::SubscriptionGroupConfig;
+use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
 use crate::proto::controller::{ControllerReport, Group, GroupReport, Member, Overview, Report};
 
 const NAME: &str = "broker-a";

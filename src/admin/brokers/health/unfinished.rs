@@ -1,10 +1,10 @@
 //! Reports unfinished commands, from the notes that they have stored at the NameServers.
 
-use super::findings::State;
 use super::HealthCheck;
-use crate::admin::text::{sentence, words, Value};
-use crate::admin::unfinished::StoredNote;
+use super::findings::State;
 use crate::admin::Cluster;
+use crate::admin::text::{Value, sentence, words};
+use crate::admin::unfinished::StoredNote;
 use crate::client::UNFINISHED_COMMANDS;
 
 const ROWS_MAX: usize = 20;

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::admin::groups::change::{check_ranges, refuse_system_group};
-use crate::admin::topics::shrink::{warn_of_hidden_messages, warn_of_unread_queues, Backlog};
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::topics::shrink::{Backlog, warn_of_hidden_messages, warn_of_unread_queues};
+use crate::admin::{Cluster, Failure, note};
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
-    to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
+    BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList, to_vec,
 };
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic, validate_group, validate_topic};
 use crate::proto::{key_pause, key_queues};
@@ -82,7 +82,10 @@ impl Entry for TopicConfig {
         warn_of_unread_queues(cluster, broker, self);
         if !kept.is_empty() {
             let topic = self.name();
-            note!(cluster, "note: the removed queues of {topic} on {broker} stay readable: {kept}; import again once they are drained");
+            note!(
+                cluster,
+                "note: the removed queues of {topic} on {broker} stay readable: {kept}; import again once they are drained"
+            );
         }
         Ok(())
     }

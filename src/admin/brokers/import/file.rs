@@ -6,14 +6,14 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use serde::Deserialize;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::entry::Entry;
 use crate::admin::definition::inventory::{is_application_topic, is_proxy_internal};
 use crate::admin::{Cluster, Failure};
 use crate::maps::CollectMap;
 use crate::proto::body::permission::INHERIT;
-use crate::proto::body::{from_slice, to_vec, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig, from_slice, to_vec};
 use crate::proto::message::system::{is_system_group, is_system_topic};
 
 /// The size limit of an import file. It is half a frame, because the request spells out the defaults that a file may

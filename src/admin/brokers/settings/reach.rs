@@ -4,9 +4,9 @@
 use anyhow::{Context, Result};
 
 use crate::admin::brokers::target::Target;
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::failure::{self, Kind, story};
 use crate::admin::persist::persist;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 
 /// Why a server is among the targets.
 #[derive(Clone, Copy, PartialEq, Eq)]

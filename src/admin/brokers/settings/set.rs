@@ -11,14 +11,14 @@ use super::stops::{may_stop_sends, why_sends_stop};
 use super::{OWN_BROKER_KEY, OWN_NAME_SERVER_KEY};
 use crate::admin::brokers::target::{self, Target};
 use crate::admin::brokers::tier_orders::on_default_shortened;
-use crate::admin::{note, record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::config::broker::BrokerSettings;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::{promises, properties};
 use crate::maps::CollectMap;
 use crate::proto::error_texts;
-use crate::proto::remoting::{request, Reason};
+use crate::proto::remoting::{Reason, request};
 
 #[derive(Debug, Args)]
 pub struct SetArgs {

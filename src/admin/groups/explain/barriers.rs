@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{expiry, lag_of, queues_in, waiting_in, Case, Queue, NAMED_MAX, UNKNOWN};
 use super::Finding;
+use super::case::{Case, NAMED_MAX, Queue, UNKNOWN, expiry, lag_of, queues_in, waiting_in};
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
 use crate::maps::CollectMap;
@@ -29,9 +29,20 @@ impl Case<'_> {
             .parse()
             .map_or(refusal.address.clone(), |it: std::net::SocketAddr| it.ip().to_canonical().to_string());
         let next = match (&refusal.denied_by, &refusal.limited_by) {
-            (Some(entry), _) => sentence!("The entry {0} decides. An administrator sees all of the user's with {1}.", entry, command(words!("acl list {}", user))),
-            (None, Some(entry)) => sentence!("The entry {0} does not cover the address {1}. Run the consumer elsewhere, or have an administrator add that address.", entry, host),
-            (None, None) => sentence!("If this user should consume here, an administrator grants it with {0}.", command(words!("acl grant {} Sub {}", user, refusal.resource))),
+            (Some(entry), _) => sentence!(
+                "The entry {0} decides. An administrator sees all of the user's with {1}.",
+                entry,
+                command(words!("acl list {}", user))
+            ),
+            (None, Some(entry)) => sentence!(
+                "The entry {0} does not cover the address {1}. Run the consumer elsewhere, or have an administrator add that address.",
+                entry,
+                host
+            ),
+            (None, None) => sentence!(
+                "If this user should consume here, an administrator grants it with {0}.",
+                command(words!("acl grant {} Sub {}", user, refusal.resource))
+            ),
         };
         let refused =
             sentence!("{0} refused its request from {1}, {2} ago.", broker, &refusal.address, Millis(refusal.age_ms));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Explanation, Finding};
 use crate::admin::text::Value::{Messages, Millis};
-use crate::admin::text::{sentence, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence};
 use crate::broker::lite::LiteGroup;
 use crate::client::RunningInfo;
 use crate::proto::body::reports::{GroupReport, QueueProgress, TopicProgress};

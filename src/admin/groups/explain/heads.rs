@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::case::{Case, Queue};
-use super::{examine, Masters, Patience};
+use super::{Masters, Patience, examine};
 use crate::admin::Cluster;
 use crate::client::MessageQueue;
 use crate::proto::body::reports::QueueProgress;

@@ -1,7 +1,7 @@
 //! Finds that a consumer group is paused, or that its rate is the cause of its lag.
 
-use super::case::{expiry, lag_of, waiting_in, Case, Queue};
 use super::Finding;
+use super::case::{Case, Queue, expiry, lag_of, waiting_in};
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{sentence, words};
 use crate::broker::throttle::Limit;

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::{expiry, waiting_in, Case, Queue, NAMED_MAX, UNKNOWN};
-use super::pace::hot_queue;
 use super::Finding;
+use super::case::{Case, NAMED_MAX, Queue, UNKNOWN, expiry, waiting_in};
+use super::pace::hot_queue;
 use crate::admin::groups::skip::skip_line;
 use crate::admin::text::Value::{Members, Messages, Millis, Queues};
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::client::RunningInfo;
 use crate::proto::body::ConsumeType;
 
@@ -138,17 +138,33 @@ impl<'a> Case<'a> {
         let (cause, what, next) = match (first.at.is_ordered, &first.at.owner) {
             (true, _) => (
                 "orderedQueue",
-                sentence!("The ordered queue {0} has waited for {1} behind the message at offset {2}.", queue, time, offset),
-                sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or reset the group past it.", command.clone()),
+                sentence!(
+                    "The ordered queue {0} has waited for {1} behind the message at offset {2}.",
+                    queue,
+                    time,
+                    offset
+                ),
+                sentence!(
+                    "Its listener fails or hangs at that message: see it with {0}. Fix the listener, or reset the group past it.",
+                    command.clone()
+                ),
             ),
             (false, Some(member)) => (
                 "stuckMember",
                 sentence!("Member {0} has been stuck for {1} at offset {2} of {3}.", member, time, offset, queue),
-                sentence!("See the message with {0}. Take a thread dump of that member, then restart it.", command.clone()),
+                sentence!(
+                    "See the message with {0}. Take a thread dump of that member, then restart it.",
+                    command.clone()
+                ),
             ),
             (false, None) => (
                 "stuckMember",
-                sentence!("Members are connected, but for {0} none has finished the message at offset {1} of {2}.", time, offset, queue),
+                sentence!(
+                    "Members are connected, but for {0} none has finished the message at offset {1} of {2}.",
+                    time,
+                    offset,
+                    queue
+                ),
                 sentence!("See the message with {0}. Check that the members receive and acknowledge.", command.clone()),
             ),
         };
@@ -169,9 +185,21 @@ impl<'a> Case<'a> {
     fn skip_offer(&self, queue: &Queue<'_>, show: Value) -> Sentence {
         let skip = self.command(&skip_line(self.group, &queue.topic.topic, &queue.place(), queue.at.oldest));
         match (queue.at.is_ordered, &queue.at.owner) {
-            (true, _) => sentence!("Its listener fails or hangs at that message: see it with {0}. Fix the listener, or make a dead letter of the message with {1}.", show, skip),
-            (false, Some(_)) => sentence!("See the message with {0}. Take a thread dump of that member, then restart it. Or make a dead letter of the message with {1}.", show, skip),
-            (false, None) => sentence!("See the message with {0}. Check that the members receive and acknowledge. Or make a dead letter of the message with {1}.", show, skip),
+            (true, _) => sentence!(
+                "Its listener fails or hangs at that message: see it with {0}. Fix the listener, or make a dead letter of the message with {1}.",
+                show,
+                skip
+            ),
+            (false, Some(_)) => sentence!(
+                "See the message with {0}. Take a thread dump of that member, then restart it. Or make a dead letter of the message with {1}.",
+                show,
+                skip
+            ),
+            (false, None) => sentence!(
+                "See the message with {0}. Check that the members receive and acknowledge. Or make a dead letter of the message with {1}.",
+                show,
+                skip
+            ),
         }
     }
 
@@ -181,7 +209,9 @@ impl<'a> Case<'a> {
             Queues(unowned.len() as i64),
             Members(self.members().len() as i64)
         );
-        let next = sentence!("A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, and each its own client id.");
+        let next = sentence!(
+            "A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, and each its own client id."
+        );
         Finding::new("unownedQueues", what, waiting_in(unowned).into_iter().chain(expiry(unowned, 1.0)), next)
     }
 

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use super::case::{Case, NAMED_MAX};
 use super::Finding;
+use super::case::{Case, NAMED_MAX};
 use crate::admin::text::Value::Messages;
-use crate::admin::text::{sentence, words, Sentence, Value};
+use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::admin::topics::shrink::restore_queues_command;
 use crate::proto::body::misses::MissCause;
 use crate::proto::body::reports::{QueueProgress, TopicProgress};

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -27,13 +27,13 @@ use serde::Serialize;
 use self::case::Case;
 use super::is_known;
 use crate::admin::record::Cell;
-use crate::admin::text::{seconds, Sentence};
-use crate::admin::{record, Cluster};
+use crate::admin::text::{Sentence, seconds};
+use crate::admin::{Cluster, record};
 use crate::client::Error;
-use crate::client::{RunningInfo, IN_FLIGHT};
+use crate::client::{IN_FLIGHT, RunningInfo};
 use crate::maps::CollectMap;
 use crate::proto::body::reports::{GroupReport, GroupSummary};
-use crate::proto::body::{from_slice, BrokerData};
+use crate::proto::body::{BrokerData, from_slice};
 use crate::proto::message::system::is_system_group;
 
 /// How long a member or a slave gets for its response.

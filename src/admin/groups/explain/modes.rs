@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::case::{Case, NAMED_MAX, UNKNOWN};
 use super::Finding;
+use super::case::{Case, NAMED_MAX, UNKNOWN};
 use crate::admin::text::{sentence, words};
 use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::{ConsumeType, ConsumerConnection, MessageModel};
@@ -55,7 +55,9 @@ impl Case<'_> {
         let pulling = mixed.pulling.iter().take(NAMED_MAX).map(|member| sentence!("Member {0} pulls.", &**member));
         let receiving =
             mixed.receiving.iter().take(NAMED_MAX).map(|member| sentence!("Member {0} receives.", &**member));
-        let next = sentence!("They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group.");
+        let next = sentence!(
+            "They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group."
+        );
         Some(Finding::new("mixedMembers", what, pulling.chain(receiving), next).in_topic(&mixed.topic))
     }
 

@@ -1,9 +1,9 @@
 //! Finds messages that left the lag without being consumed: dead-lettered, or waiting for a retry.
 
-use super::case::Case;
 use super::Finding;
+use super::case::Case;
 use crate::admin::text::Value::{Messages, Millis};
-use crate::admin::text::{sentence, words, Sentence};
+use crate::admin::text::{Sentence, sentence, words};
 use crate::proto::body::reports::{GroupReport, LATELY_MS};
 
 impl Case<'_> {

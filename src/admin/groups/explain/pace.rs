@@ -1,9 +1,9 @@
 //! Finds consumers that make progress but are too slow, and hot queues.
 
-use super::case::{expiry, lag_of, waiting_in, Case, Queue, UNKNOWN};
 use super::Finding;
+use super::case::{Case, Queue, UNKNOWN, expiry, lag_of, waiting_in};
 use crate::admin::text::Value::{Messages, Millis, Rate};
-use crate::admin::text::{sentence, Sentence};
+use crate::admin::text::{Sentence, sentence};
 
 /// A hot queue has at least this share of its topic's lag, and `HOT_FACTOR` times the average load of the other queues.
 const HOT_SHARE: f64 = 0.8;
@@ -38,11 +38,7 @@ impl Case<'_> {
 pub(super) fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
     let has_arrivals = all.iter().any(|queue| queue.at.in_per_second > Some(0.0));
     let load = |queue: &Queue<'_>| {
-        if has_arrivals {
-            queue.at.in_per_second.unwrap_or(0.0)
-        } else {
-            (queue.at.end - queue.at.begin) as f64
-        }
+        if has_arrivals { queue.at.in_per_second.unwrap_or(0.0) } else { (queue.at.end - queue.at.begin) as f64 }
     };
     let total = all.iter().map(load).sum::<f64>();
     let others = all.len() as f64 - 1.0;

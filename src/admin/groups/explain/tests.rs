@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
-use super::case::Case;
 use super::Explanation;
+use super::case::Case;
 use crate::env::Millis;
 use crate::proto::body::misses::{Miss, MissCause, QueueMisses};
 use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
-use crate::proto::body::{from_slice, Connection, ConsumerConnection, SubscriptionGroupConfig};
+use crate::proto::body::{Connection, ConsumerConnection, SubscriptionGroupConfig, from_slice};
 
 const HOUR_MS: i64 = 3_600_000;
 

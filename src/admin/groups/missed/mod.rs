@@ -6,20 +6,20 @@ pub(crate) mod redeliver;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use clap::builder::PossibleValuesParser;
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 
 use super::require_known;
 use crate::admin::each_broker::of_broker;
 use crate::admin::moving::named;
 use crate::admin::text::{count, option, words};
 use crate::admin::unfinished::{Note, Progress};
-use crate::admin::{note, record, Cluster, Failure, Needs, Partial, Plan};
+use crate::admin::{Cluster, Failure, Needs, Partial, Plan, note, record};
 use crate::client::MessageQueue;
 use crate::env::Millis;
-use crate::proto::body::misses::{EndMisses, Miss, MissCause, QueueMisses, LITE_QUEUE};
-use crate::proto::body::reports::GroupReport;
 use crate::proto::body::BrokerData;
+use crate::proto::body::misses::{EndMisses, LITE_QUEUE, Miss, MissCause, QueueMisses};
+use crate::proto::body::reports::GroupReport;
 
 /// Which of a group's missed messages.
 #[derive(Debug, Args)]
@@ -107,7 +107,10 @@ fn messages_in(ranges: &[Missed]) -> i64 {
 /// Warns that taking a miss in a removed queue off the record moves the group's position past it.
 fn warn_of_removed_queues(cluster: &Cluster, ranges: &[Missed]) {
     if ranges.iter().any(|range| range.miss.cause == MissCause::RemovedQueue) {
-        note!(cluster, "warning: the group moves past the messages in removed queues, and does not get them from there if the queues return");
+        note!(
+            cluster,
+            "warning: the group moves past the messages in removed queues, and does not get them from there if the queues return"
+        );
     }
 }
 

@@ -7,17 +7,17 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::readers::{Obstacle, Readers, Reading};
-use super::{messages_in, rows, warn_of_removed_queues, Missed, MissedRange, Recorded, Selection};
+use super::{Missed, MissedRange, Recorded, Selection, messages_in, rows, warn_of_removed_queues};
 use crate::admin::each_broker::of_broker;
 use crate::admin::messages::bodies::unpacked;
 use crate::admin::messages::merge::Merge;
-use crate::admin::messages::range::{ends, Range};
+use crate::admin::messages::range::{Range, ends};
 use crate::admin::messages::redelivery::{Redelivery, Round};
 use crate::admin::text::{count, words};
 use crate::admin::unfinished::Progress;
-use crate::admin::{note, record, Cluster, Failure, Partial, Plan};
+use crate::admin::{Cluster, Failure, Partial, Plan, note, record};
 use crate::client::{MessageQueue, Scanner};
-use crate::proto::body::misses::{Miss, MissCause, LITE_QUEUE};
+use crate::proto::body::misses::{LITE_QUEUE, Miss, MissCause};
 
 /// How often finished offsets are taken off the record of misses. An interrupted redelivery repeats what it has sent
 /// since then. Each such update adds an entry to the record of changes.

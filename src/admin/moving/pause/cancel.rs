@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::stored::{edit_at_masters, unpaused, StoredTopic};
-use super::{await_open_routes, refuse_over_http, SETTLE};
+use super::stored::{StoredTopic, edit_at_masters, unpaused};
+use super::{SETTLE, await_open_routes, refuse_over_http};
 use crate::admin::definition::Difference;
 use crate::admin::moving::named;
 use crate::admin::persist::persist;
 use crate::admin::text::{span, words};
-use crate::admin::topics::keys::{at_all_brokers, OrderedArgs};
+use crate::admin::topics::keys::{OrderedArgs, at_all_brokers};
 use crate::admin::topics::order::store_lists;
-use crate::admin::{note, Cluster, Failure, Plan};
+use crate::admin::{Cluster, Failure, Plan, note};
 use crate::maps::CollectMap;
-use crate::proto::body::permission::WRITE;
 use crate::proto::body::TopicConfig;
+use crate::proto::body::permission::WRITE;
 use crate::proto::key_pause::Pause;
 
 /// The pause of each topic.

@@ -11,22 +11,22 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use self::progress::{progress, Progress};
-use self::stored::{edit_at_masters, unpaused, StoredTopic};
+use self::progress::{Progress, progress};
+use self::stored::{StoredTopic, edit_at_masters, unpaused};
 use super::copy::with_perm;
 use super::remaining::Since;
 use super::rules::named;
 use super::side::Side;
-use crate::admin::failure::{self, story, Kind};
+use crate::admin::failure::{self, Kind, story};
 use crate::admin::persist::persist;
 use crate::admin::text::{span, words};
 use crate::admin::topics::keys::{Move, OrderedArgs};
 use crate::admin::topics::order::store_lists;
-use crate::admin::{note, Cluster, Failure};
+use crate::admin::{Cluster, Failure, note};
 use crate::env::Canary;
 use crate::maps::CollectMap;
-use crate::proto::body::permission::{is_writable, WRITE};
 use crate::proto::body::TopicConfig;
+use crate::proto::body::permission::{WRITE, is_writable};
 use crate::proto::key_pause::Pause;
 
 const SETTLE: Duration = Duration::from_secs(60);
@@ -67,10 +67,11 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
         outcome = await_consumed(cluster, &moves, settle, &args.ignore_group).await;
     }
     let begun = Vec::from_iter(moves.iter().filter(|it| !it.is_resumed).map(|it| &it.topic));
-    if !begun.is_empty() && outcome.as_ref().is_err_and(|error| failure::kind(error) != Kind::Usage) {
-        if let Err(error) = Box::pin(cancel::cancel(cluster, &begun, settle)).await {
-            note!(cluster, "warning: cannot cancel the pause: {}", story(&error));
-        }
+    if !begun.is_empty()
+        && outcome.as_ref().is_err_and(|error| failure::kind(error) != Kind::Usage)
+        && let Err(error) = Box::pin(cancel::cancel(cluster, &begun, settle)).await
+    {
+        note!(cluster, "warning: cannot cancel the pause: {}", story(&error));
     }
     outcome.with_context(|| format!("the pause of {topics} has failed"))?;
     Ok(reopened)
@@ -160,11 +161,7 @@ fn open_after(moved: &Move, sides: &[Side]) -> BTreeSet<String> {
 }
 
 fn perm_after(reopened: &Reopened, broker: &str, topic: &TopicConfig) -> i32 {
-    if reopened[&topic.topic_name].contains(broker) {
-        topic.perm | WRITE
-    } else {
-        topic.perm & !WRITE
-    }
+    if reopened[&topic.topic_name].contains(broker) { topic.perm | WRITE } else { topic.perm & !WRITE }
 }
 
 /// Closes the topics, then stores their new key queues. So all brokers refuse sends, and any added queues exist, before

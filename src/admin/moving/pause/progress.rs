@@ -2,12 +2,12 @@
 
 use anyhow::Result;
 
-use crate::admin::moving::owed::{lags, Queues};
+use crate::admin::Cluster;
+use crate::admin::moving::owed::{Queues, lags};
 use crate::admin::moving::remaining::digest;
 use crate::admin::moving::rules::named;
 use crate::admin::moving::side::Side;
 use crate::admin::topics::routes::unrouted;
-use crate::admin::Cluster;
 use crate::env::Canary;
 use crate::proto::body::lite::LiteReport;
 use crate::proto::body::permission::is_writable;

@@ -7,10 +7,10 @@ use futures::stream::{self, StreamExt};
 
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::client::{Error, IN_FLIGHT};
-use crate::proto::body::reports::GroupSummary;
 use crate::proto::body::BrokerData;
+use crate::proto::body::reports::GroupSummary;
 
 #[derive(Default)]
 pub struct Readers {
@@ -46,11 +46,11 @@ impl Readers {
                 };
                 let ordered = report.topics.iter().filter(|it| it.queues.iter().any(|queue| queue.is_ordered));
                 readers.ordered_topics.extend(ordered.map(|it| it.topic.clone()));
-                if summary.is_broadcasting {
-                    if let Some(members) = report.members {
-                        let subscribed = members.subscription_table.into_keys();
-                        readers.broadcasts.extend(subscribed.map(|topic| (summary.group.clone(), topic)));
-                    }
+                if summary.is_broadcasting
+                    && let Some(members) = report.members
+                {
+                    let subscribed = members.subscription_table.into_keys();
+                    readers.broadcasts.extend(subscribed.map(|topic| (summary.group.clone(), topic)));
                 }
             }
         }
@@ -76,6 +76,9 @@ impl Readers {
 /// orderly consumers.
 pub fn warn_of_locked_topics(cluster: &Cluster, topics: &str) {
     if !topics.is_empty() {
-        note!(cluster, "warning: groups consume {topics} in order; if their keys move, messages can overtake once; `--ordered pause` prevents that");
+        note!(
+            cluster,
+            "warning: groups consume {topics} in order; if their keys move, messages can overtake once; `--ordered pause` prevents that"
+        );
     }
 }

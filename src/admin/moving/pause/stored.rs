@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use futures::future::join_all;
 
+use crate::admin::Cluster;
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::copy::with_perm;
 use crate::admin::topics::order::configs_at;
-use crate::admin::Cluster;
 use crate::client::Error;
 use crate::maps::CollectMap;
 use crate::proto::body::permission::is_writable;

@@ -4,12 +4,12 @@ mod duration;
 mod read;
 mod zone;
 
+use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
-use time::OffsetDateTime;
 
 pub use self::duration::{duration_of, seconds, seconds_f64};
-pub use self::read::{time_meant_by, TIME_DIGITS_MIN};
+pub use self::read::{TIME_DIGITS_MIN, time_meant_by};
 use self::zone::Instants;
 pub use self::zone::Zone;
 use crate::admin::Failure;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use time::{Date, Month};
 
-use super::{duration_of, When};
+use super::{When, duration_of};
 use crate::env::Millis;
 
 /// A number with at least this many digits is a time; a shorter one is an offset.

@@ -27,7 +27,7 @@ pub(crate) use totals::{BatchSizes, Distribution, Sizes, Volume};
 
 use latency::{History, Latencies};
 use rates::Rate;
-use series::{Series, MINUTE_STEP_MS};
+use series::{MINUTE_STEP_MS, Series};
 
 const DAY_MS: i64 = 86_400_000;
 

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::env::Millis;
-use crate::proto::body::stats::BrokerStatsItem;
 use crate::proto::body::BrokerStatsData;
+use crate::proto::body::stats::BrokerStatsItem;
 
 /// Milliseconds between samples of the last minute.
 pub(super) const MINUTE_STEP_MS: i64 = 10_000;

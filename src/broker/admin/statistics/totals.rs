@@ -1,7 +1,7 @@
 //! Totals since the start, which only metrics report.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Statistics, TopicCounters, TrackedGroup};
 use crate::proto::body::reports::TopicFigures;

@@ -9,8 +9,8 @@ use sha1::{Digest, Sha1};
 
 use super::{Book, Handle, Terms, Validity};
 use crate::broker::pop::ledger::{Moment, Open, Phase};
-use crate::broker::pop::{Hide, Number, Op, HELD_AFTER_LOSS_MS};
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::broker::pop::{HELD_AFTER_LOSS_MS, Hide, Number, Op};
+use crate::env::{Canary, Millis, debug_invariant};
 
 /// The longest time for which automatic renewal keeps a message invisible.
 const HELD_MS_MAX: i64 = 3 * 3_600_000;

@@ -1,12 +1,12 @@
 //! The operations of POP consumers on a [`Book`]: receive, acknowledge, change the invisible time, and dead-letter.
 
 use super::Book;
+use crate::broker::QueueKey;
 use crate::broker::pop::attempts::Attempt;
 use crate::broker::pop::journal::{Hidden, Run};
 use crate::broker::pop::ledger::{Moment, Open, Phase};
 use crate::broker::pop::{Batch, Hide, Ledger, Number, Op, Token};
-use crate::broker::QueueKey;
-use crate::env::{debug_invariant, Canary, Millis};
+use crate::env::{Canary, Millis, debug_invariant};
 
 /// The most dead letters that are being stored at one time.
 const DEAD_LETTERINGS_MAX: usize = 256;
@@ -77,21 +77,13 @@ impl Terms {
     /// How many messages at the start of a batch have this delivery counted as an attempt. A FIFO consumer stops at a
     /// message that fails, so the later ones must not use up their attempts (INV-POP-5).
     fn counted_max(&self) -> usize {
-        if self.is_ordered {
-            1
-        } else {
-            usize::MAX
-        }
+        if self.is_ordered { 1 } else { usize::MAX }
     }
 
     /// How often a batch is sent again to requests that repeat its attempt id. FIFO allows more, because its queue has
     /// nothing else to deliver meanwhile.
     pub(crate) fn repeats_max(&self) -> u32 {
-        if self.is_ordered {
-            3
-        } else {
-            1
-        }
+        if self.is_ordered { 3 } else { 1 }
     }
 }
 

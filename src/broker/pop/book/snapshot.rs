@@ -1,8 +1,8 @@
 //! A view of the POP state in a [`Book`], for the simulator's checkers.
 
 use super::Book;
-use crate::broker::pop::journal::Hidden;
 use crate::broker::pop::Op;
+use crate::broker::pop::journal::Hidden;
 use crate::env::Millis;
 
 /// A master's POP state at one moment.

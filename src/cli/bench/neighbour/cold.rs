@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::queries::Queries;
 use super::{Measurement, Neighbour, NeighbourThroughput, Setup};
@@ -12,7 +12,7 @@ use crate::cli::bench::frames::Template;
 use crate::cli::bench::local::{DataFolder, PrivateBroker};
 use crate::cli::bench::measured::grouped;
 use crate::cli::bench::target::Target;
-use crate::cli::bench::work::{Extent, Sends, GROUP};
+use crate::cli::bench::work::{Extent, GROUP, Sends};
 use crate::cli::support::output::tell;
 use crate::env::real::process::files;
 

@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::{Measurement, NeighbourThroughput, Setup};
 use crate::cli::bench::local::PrivateBroker;
 use crate::cli::bench::target::call;
 use crate::cli::bench::wire::Wire;
-use crate::cli::bench::work::{wait, Extent, Sends};
+use crate::cli::bench::work::{Extent, Sends, wait};
 use crate::env::real::process::files;
-use crate::proto::remoting::{request, response, Command};
+use crate::proto::remoting::{Command, request, response};
 
 const TOPIC: &str = "metaq_expiring";
 /// How far the segment's modification time is set back: more than any retention time.

@@ -12,7 +12,7 @@ mod report;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use serde_json::json;
 
@@ -22,9 +22,9 @@ use self::report::Report;
 use super::client::Client;
 use super::local::{Ground, PrivateBroker};
 use super::markdown::TableRow;
-use super::measured::{span, Measured};
+use super::measured::{Measured, span};
 use super::target::Target;
-use super::work::{in_flight, producer, Bench, Extent, Sends};
+use super::work::{Bench, Extent, Sends, in_flight, producer};
 use crate::admin::text::seconds_f64;
 use crate::cli::support::output::{say, tell};
 use crate::env::real;

@@ -1,6 +1,6 @@
 //! A noisy neighbour that queries messages by key, all over a backlog.
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use crate::cli::bench::client::{Link, Load};
 use crate::cli::bench::frames::{Answer, Numbers, Template};

@@ -1,6 +1,6 @@
 //! The medians of one neighbour's rounds, and the verdict.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::{Measurement, Neighbour};
 use crate::cli::bench::markdown::TableRow;

@@ -2,19 +2,19 @@
 
 use std::cell::Cell;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 
-use super::{PopArgs, Protocol, GROUP, INVISIBLE, POLL, RESPONSE_LIMIT};
+use super::{GROUP, INVISIBLE, POLL, PopArgs, Protocol, RESPONSE_LIMIT};
 use crate::cli::bench::target::resolve;
-use crate::client::grpc::{Channel, Telemetry};
 use crate::client::ClientOptions;
+use crate::client::grpc::{Channel, Telemetry};
 use crate::env::Env;
 use crate::maps::CollectMap;
 use crate::proto::grpc::kinds::{address_scheme, client_type, encoding, filter_type, message_type};
 use crate::proto::grpc::{
-    code, AckMessageEntry, AckMessageRequest, Address, Endpoints, FilterExpression, Message, MessageQueue,
-    QueryRouteRequest, ReceiveMessageRequest, Resource, SendMessageRequest, Settings, Status, Subscription,
-    SubscriptionEntry, SystemProperties, TelemetryCommand, Time,
+    AckMessageEntry, AckMessageRequest, Address, Endpoints, FilterExpression, Message, MessageQueue, QueryRouteRequest,
+    ReceiveMessageRequest, Resource, SendMessageRequest, Settings, Status, Subscription, SubscriptionEntry,
+    SystemProperties, TelemetryCommand, Time, code,
 };
 
 /// One connection for sends, and one for receives and acks.

@@ -9,15 +9,15 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::Args;
-use futures::future::{select, try_join, try_join_all, Either};
+use futures::future::{Either, select, try_join, try_join_all};
 use tokio::sync::Semaphore;
 
+use super::Common;
 use super::measured::Measured;
 use super::target::resolve;
 use super::work::{Bench, Extent};
-use super::Common;
 use crate::client::Client;
 use crate::env::real::process;
 use crate::env::{Env, Retry};

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::{PopArgs, Protocol, GROUP, INVISIBLE, POLL, RESPONSE_LIMIT};
+use super::{GROUP, INVISIBLE, POLL, PopArgs, Protocol, RESPONSE_LIMIT};
 use crate::admin::messages::send::SentMessage;
 use crate::client::{Client, ConsumeFrom, Leased, Message, Producer, SimpleConsumer};
 

@@ -15,12 +15,12 @@ use std::sync::Arc;
 use anyhow::Result;
 use clap::Args;
 
-use self::head::{unescape, Head};
+use self::head::{Head, unescape};
 use self::log::{Log, Message};
 use crate::cli::support::output::say;
 use crate::env::real::poll::{Acceptor, Poller, Socket};
-use crate::env::{real, Clock, Millis};
-use crate::proto::remoting::{frame, request, RawFrame};
+use crate::env::{Clock, Millis, real};
+use crate::proto::remoting::{RawFrame, frame, request};
 
 /// Arguments of the hidden `metaq bench probe-server`.
 #[derive(Debug, Args)]
@@ -309,7 +309,7 @@ fn push_decimal(out: &mut Vec<u8>, mut number: u64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::bench::frames::{body_of, Answer, Numbers, Template};
+    use crate::cli::bench::frames::{Answer, Numbers, Template, body_of};
 
     #[test]
     fn what_was_sent_is_pulled() {

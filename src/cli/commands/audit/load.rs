@@ -159,13 +159,7 @@ pub async fn consume(client: &Client, load: &Arc<Load>) -> Result<PushConsumer, 
     let env = client.env().clone();
     let listener = move |message: Arc<Received>| {
         let fails = load.fails(&env, &message);
-        async move {
-            if fails {
-                Action::RetryAtLevel(1)
-            } else {
-                Action::Done
-            }
-        }
+        async move { if fails { Action::RetryAtLevel(1) } else { Action::Done } }
     };
     builder.concurrently(listener).await
 }

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 
-use super::load::{consume, produce, Load};
+use super::load::{Load, consume, produce};
 use super::reading::{queues_used, read_topic, settle};
-use super::verdict::{read_all, verdict, TermsArgs};
-use crate::admin::text::seconds_f64;
+use super::verdict::{TermsArgs, read_all, verdict};
 use crate::admin::Cluster;
+use crate::admin::text::seconds_f64;
 use crate::audit::file::EXTENSION;
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::tell;

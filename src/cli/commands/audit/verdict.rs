@@ -5,18 +5,18 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use super::pauses::{pauses, Pause};
+use super::pauses::{Pause, pauses};
 use crate::admin::Failure;
-use crate::audit::file::{decode, Recorded, EXTENSION, FILE_LEN_MAX};
-use crate::audit::judge::{is_broken, judge, Judged, Outcome, Terms};
-use crate::audit::merge::{merge, Merged};
+use crate::audit::file::{EXTENSION, FILE_LEN_MAX, Recorded, decode};
+use crate::audit::judge::{Judged, Outcome, Terms, is_broken, judge};
+use crate::audit::merge::{Merged, merge};
 use crate::audit::report::matters;
+use crate::cli::support::EXIT_REFUSED;
 use crate::cli::support::output::{say, tell};
 use crate::cli::support::show::JsonArg;
-use crate::cli::support::EXIT_REFUSED;
-use crate::env::{real, Env, OpenMode};
+use crate::env::{Env, OpenMode, real};
 
 /// Arguments of `metaq audit FILE…`.
 #[derive(Debug, Args)]

@@ -6,14 +6,14 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::brokers::health::{check, probe, HealthArgs, HealthCheck, State};
+use crate::admin::brokers::health::{HealthArgs, HealthCheck, State, check, probe};
 use crate::admin::record::Listing;
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
+use crate::cli::support::EXIT_REFUSED;
 use crate::cli::support::command::List;
 use crate::cli::support::output::tell;
 use crate::cli::support::show::ListArgs;
-use crate::cli::support::EXIT_REFUSED;
 use crate::env::Retry;
 
 #[derive(Debug, Args)]

@@ -11,24 +11,24 @@ use clap::{Args, Subcommand};
 
 use self::health::WatchedHealth;
 use crate::admin::brokers::controllers::{self, ControllersArgs};
-use crate::admin::brokers::forget::{forget, ForgetArgs};
-use crate::admin::brokers::import::{import, ImportArgs};
-use crate::admin::brokers::may_stop::{may_stop, MayStopArgs};
+use crate::admin::brokers::forget::{ForgetArgs, forget};
+use crate::admin::brokers::import::{ImportArgs, import};
+use crate::admin::brokers::may_stop::{MayStopArgs, may_stop};
 use crate::admin::brokers::replica_groups;
-use crate::admin::brokers::settings::set::{set, SetArgs};
+use crate::admin::brokers::settings::set::{SetArgs, set};
 use crate::admin::brokers::settings::{self, ShowSettings};
 use crate::admin::brokers::stats::stats;
-use crate::admin::brokers::vacate::{vacate, VacateArgs};
+use crate::admin::brokers::vacate::{VacateArgs, vacate};
 use crate::admin::brokers::{kv, list};
 use crate::admin::changes::{self, ChangesArgs};
-use crate::admin::definition::export::{export, ExportArgs};
-use crate::admin::definition::{self, ApplyArgs, Definition, Planned, Secrets, FILE_BYTES_MAX};
+use crate::admin::definition::export::{ExportArgs, export};
+use crate::admin::definition::{self, ApplyArgs, Definition, FILE_BYTES_MAX, Planned, Secrets};
 use crate::admin::record::Listing;
 use crate::admin::{Cluster, Failure, NoArgs};
+use crate::cli::support::EXIT_REFUSED;
 use crate::cli::support::command::{Change, Confirm, List};
 use crate::cli::support::output::{tell, write_data};
 use crate::cli::support::show::ListArgs;
-use crate::cli::support::EXIT_REFUSED;
 use crate::maps::CollectMap;
 
 #[derive(Debug, Args)]

@@ -5,10 +5,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::groups::explain::{explain, explain_all, ExplainArgs, Explanation, Patience};
 use crate::admin::Cluster;
+use crate::admin::groups::explain::{ExplainArgs, Explanation, Patience, explain, explain_all};
 use crate::cli::support::output::say;
-use crate::cli::support::show::{print_json, JsonArg};
+use crate::cli::support::show::{JsonArg, print_json};
 use crate::cli::support::{EXIT_REFUSED, EXIT_UNREACHABLE};
 
 #[derive(Debug, Args)]

@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use crate::admin::groups::missed::redeliver::redeliver;
-use crate::admin::groups::missed::{dismiss, list, MissedArgs, MissedRange};
+use crate::admin::groups::missed::{MissedArgs, MissedRange, dismiss, list};
 use crate::admin::record::{Listing, Record};
 use crate::admin::{Cluster, Partial, Plan};
 use crate::cli::support::show::ConfirmArgs;
@@ -34,9 +34,5 @@ async fn apply<R: Record>(confirm: &ConfirmArgs, plan: Plan<Vec<MissedRange>, Pa
 fn table(ranges: Vec<MissedRange>) -> Listing {
     let has_lite_topics = ranges.iter().any(|range| range.lite_topic.is_some());
     let listing = Listing::from(ranges);
-    if has_lite_topics {
-        listing
-    } else {
-        listing.titled("liteTopic", "")
-    }
+    if has_lite_topics { listing } else { listing.titled("liteTopic", "") }
 }

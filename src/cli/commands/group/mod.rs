@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use crate::admin::Cluster;
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
 use crate::admin::groups::idle::{self, DeleteIdle};
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
@@ -22,10 +23,9 @@ use crate::admin::groups::skip::{self, SkipArgs};
 use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
 use crate::admin::record::Listing;
 use crate::admin::text::{count, seconds, words};
-use crate::admin::Cluster;
 use crate::cli::support::command::{Change, Confirm, List, Show};
 use crate::cli::support::output::tell;
-use crate::cli::support::show::{message_table, JsonArg, ListArgs};
+use crate::cli::support::show::{JsonArg, ListArgs, message_table};
 
 #[derive(Debug, Args)]
 pub struct GroupArgs {

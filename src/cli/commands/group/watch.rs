@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::{tell_expired, WatchedLag};
-use crate::admin::groups::lag::{lag_of, Lag, LagArgs, QueueLag};
+use super::{WatchedLag, tell_expired};
+use crate::admin::groups::lag::{Lag, LagArgs, QueueLag, lag_of};
 use crate::admin::record::{Listing, Record};
 use crate::admin::text::{count, span, words};
-use crate::admin::{record, Cluster, Failure};
+use crate::admin::{Cluster, Failure, record};
 use crate::cli::support::output::{say, write_data};
-use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
+use crate::cli::support::show::{ListArgs, Screen, Template, print_json};
 use crate::env::{Millis, Retry};
 
 /// The number of samples that rates are averaged over. Members commit only every 5 s.

@@ -13,15 +13,15 @@ use clap::{Args, ValueEnum};
 use futures::{StreamExt, TryStreamExt};
 use tokio::io::BufReader;
 
-use self::input::{lines, read_file, Line};
+use self::input::{Line, lines, read_file};
 use crate::admin::failure::{self, Kind};
 use crate::admin::messages::saved::Content;
-use crate::admin::messages::send::{Prepared, SendMessages, SendOptions, Sender, SentMessage, STORED};
+use crate::admin::messages::send::{Prepared, STORED, SendMessages, SendOptions, Sender, SentMessage};
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::{say, tell};
-use crate::cli::support::show::{print_json, JsonArg, Progress};
+use crate::cli::support::show::{JsonArg, Progress, print_json};
 use crate::client::{CompressionType, SendError};
 
 /// The maximum number of sends in flight when lines come from standard input.

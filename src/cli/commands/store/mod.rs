@@ -9,19 +9,19 @@ mod settings;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
 use self::settings::StoreSettings;
-use crate::cli::support::output::{say, tell};
 use crate::cli::support::EXIT_REFUSED;
+use crate::cli::support::output::{say, tell};
 use crate::env::real::process::owner;
-use crate::env::{real, Disk};
+use crate::env::{Disk, real};
 use crate::proto::message::DelayLevels;
-use crate::store::check::{check_store, CheckOptions, CheckReport, Severity};
-use crate::store::recovery::unserved;
 use crate::store::OpenError;
+use crate::store::check::{CheckOptions, CheckReport, Severity, check_store};
+use crate::store::recovery::unserved;
 
 /// Arguments of `metaq store`.
 #[derive(Debug, Args)]

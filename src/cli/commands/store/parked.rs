@@ -3,17 +3,17 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 
-use crate::admin::messages::bodies::{packed_warning, BodyArg, Excerpt};
+use crate::admin::messages::bodies::{BodyArg, Excerpt, packed_warning};
 use crate::admin::messages::records::Message;
 use crate::admin::record::Listing;
 use crate::cli::support::output::tell;
-use crate::cli::support::show::{message_listing, ListArgs};
+use crate::cli::support::show::{ListArgs, message_listing};
 use crate::client::Received;
 use crate::env::real;
-use crate::proto::message::record::{iterate, BodyCrc};
+use crate::proto::message::record::{BodyCrc, iterate};
 use crate::store::parked;
 
 /// Show quarantined messages, which a broker truncated from its log because its master did not have them

@@ -9,12 +9,12 @@ use clap::Args;
 use super::settings::StoreSettings;
 use super::warn_of_owner;
 use crate::admin::text::{size, words};
-use crate::admin::{record, Failure, Plan};
+use crate::admin::{Failure, Plan, record};
 use crate::cli::support::environment;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::ConfirmArgs;
 use crate::config::group_layout::{self, GROUPS_MAX};
-use crate::env::{real, Env, Millis};
+use crate::env::{Env, Millis, real};
 use crate::server::recovery::{FoundStore, Recovery};
 
 pub(super) const NEXT_STEP: &str =

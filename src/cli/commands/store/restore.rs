@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 
 use super::unfinished_groups::UnfinishedGroups;
 use super::warn_of_owner;
-use crate::admin::text::{size, zoned_text, When, Zone};
-use crate::admin::{record, Failure};
+use crate::admin::text::{When, Zone, size, zoned_text};
+use crate::admin::{Failure, record};
 use crate::cli::support::environment;
 use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
 use crate::config::group_layout::{self, GROUPS_MAX};
-use crate::env::{real, Env, Millis};
+use crate::env::{Env, Millis, real};
 use crate::server::restore::{Backups, FoundBackup, Purpose};
 use crate::store::paths::RESTORING_GROUPS;
 use crate::store::tier::restore::NO_DATA;
@@ -129,11 +129,7 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
         if !args.skip_other_groups {
             check_other_groups(&env, &args, &settings).await?;
         }
-        if args.list {
-            list(&args, &groups)
-        } else {
-            restore(&env, &args, &groups).await
-        }
+        if args.list { list(&args, &groups) } else { restore(&env, &args, &groups).await }
     })?;
     Ok(ExitCode::SUCCESS)
 }
@@ -190,10 +186,10 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
         _ => Purpose::Copy,
     };
     let directory = &groups[0].store;
-    if env.disk.read_dir(directory).unwrap_or_default().iter().all(|entry| NO_DATA.contains(&&*entry.name)) {
-        if let Err(error) = env.disk.create_private_dir(directory) {
-            tell!("warning: cannot make {} a private folder: {error}", directory.display());
-        }
+    if env.disk.read_dir(directory).unwrap_or_default().iter().all(|entry| NO_DATA.contains(&&*entry.name))
+        && let Err(error) = env.disk.create_private_dir(directory)
+    {
+        tell!("warning: cannot make {} a private folder: {error}", directory.display());
     }
     let mut unfinished = None;
     if groups.len() > 1 || env.disk.exists(&directory.join(RESTORING_GROUPS)) {
@@ -234,7 +230,9 @@ async fn restore(env: &Env, args: &RestoreArgs, groups: &[Group]) -> Result<()> 
     } else if has_failover {
         tell!("{}", super::recover::NEXT_STEP);
     } else {
-        tell!("the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`");
+        tell!(
+            "the store is ready; start it as the master, before any slave. For failover, first run `metaq store recover`"
+        );
     }
     Ok(())
 }

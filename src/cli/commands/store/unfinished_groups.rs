@@ -3,12 +3,12 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::env::{Env, OpenMode};
 use crate::store::paths;
-use crate::store::tier::restore::NO_DATA;
 use crate::store::tier::Origin;
+use crate::store::tier::restore::NO_DATA;
 
 const MARKER_BYTES_MAX: usize = 8192;
 

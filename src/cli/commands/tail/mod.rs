@@ -8,15 +8,15 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use self::follow::follow;
 use self::printer::{Printed, Printer};
 use crate::admin::messages::place::From;
 use crate::admin::messages::range::{readable, require_all_queues};
-use crate::admin::messages::read::{read, ReadMessages};
+use crate::admin::messages::read::{ReadMessages, read};
 use crate::admin::text::words;
-use crate::admin::{groups, Cluster, Failure};
+use crate::admin::{Cluster, Failure, groups};
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::signals;
 use crate::client::{ConsumeFrom, PullConsumerBuilder};

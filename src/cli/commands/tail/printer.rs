@@ -3,14 +3,14 @@
 use anyhow::Result;
 
 use super::TailArgs;
-use crate::admin::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use crate::admin::Cluster;
+use crate::admin::messages::bodies::{BodyArg, Excerpt, unpacked, warn_if_packed};
 use crate::admin::messages::read::ReadMessages;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Record;
 use crate::admin::text::{append_json, time_text};
-use crate::admin::Cluster;
 use crate::cli::support::output::write_data;
-use crate::cli::support::show::{escaped, message_listing, Screen, Template};
+use crate::cli::support::show::{Screen, Template, escaped, message_listing};
 use crate::client::Received;
 
 /// Buffered lines are written once they reach this size.

@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 
-use super::table::{list_text, or_null, Table};
+use super::table::{Table, list_text, or_null};
 use crate::admin::users::{self, ListUsers};
-use crate::admin::{rights, Cluster};
+use crate::admin::{Cluster, rights};
 
 /// RocketMQ's tool prints the password in this column, but metaq's brokers never return one.
 const HIDDEN: &str = "******";

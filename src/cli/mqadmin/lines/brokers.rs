@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 
-use super::table::{or_null, time_in_seconds, time_with_millis, Table};
+use super::table::{Table, or_null, time_in_seconds, time_with_millis};
 use crate::admin::brokers::inspect::{self, BrokerLagArgs, InspectArgs};
 use crate::admin::brokers::spelling::registered_address;
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::cli::support::output::say;
 use crate::config::properties;
 use crate::env::Millis;
@@ -256,7 +256,11 @@ pub(super) async fn producers(cluster: Cluster, args: InspectArgs) -> Result<()>
     for (_, group, it) in inspect::connected_producers(&cluster, &args).await? {
         say!(
             "producer group ({group}) instance : clientId={},remoteIP={}, language={}, version={}, lastUpdateTimestamp={}",
-            it.client_id, it.remote_ip, it.language, it.version, it.last_update_timestamp
+            it.client_id,
+            it.remote_ip,
+            it.language,
+            it.version,
+            it.last_update_timestamp
         );
     }
     Ok(())

@@ -3,12 +3,12 @@
 use anyhow::Result;
 use serde::Serialize;
 
-use super::table::{list_text, map_text, or_null, time_in_seconds, Table, UNKNOWN};
+use super::table::{Table, UNKNOWN, list_text, map_text, or_null, time_in_seconds};
 use super::{changed_attributes, masters};
-use crate::admin::groups::lag::{lag_of, QueueLag};
+use crate::admin::groups::lag::{QueueLag, lag_of};
 use crate::admin::groups::reset::{self, ResetArgs};
 use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
-use crate::admin::{note, Cluster};
+use crate::admin::{Cluster, note};
 use crate::cli::support::output::say;
 use crate::proto::body::{ConsumeType, GroupRetryPolicy, SimpleSubscriptionData, SubscriptionGroupConfig};
 use crate::proto::remoting::version;

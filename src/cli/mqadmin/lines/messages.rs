@@ -5,11 +5,11 @@ use std::fmt::Display;
 
 use anyhow::Result;
 
-use super::table::{map_text, or_null, time_in_seconds, time_with_millis, Table, UNKNOWN};
-use crate::admin::messages::bodies::{unpacked, warn_if_packed, Excerpt};
-use crate::admin::messages::read::{read, ReadMessages};
+use super::table::{Table, UNKNOWN, map_text, or_null, time_in_seconds, time_with_millis};
+use crate::admin::messages::bodies::{Excerpt, unpacked, warn_if_packed};
+use crate::admin::messages::read::{ReadMessages, read};
 use crate::admin::messages::saved::Content;
-use crate::admin::messages::send::{self, SendMessages, SentMessage, NOT_FLUSHED, NOT_REPLICATED, STORED};
+use crate::admin::messages::send::{self, NOT_FLUSHED, NOT_REPLICATED, STORED, SendMessages, SentMessage};
 use crate::admin::messages::trace::{self, TraceEvent, TraceMessage};
 use crate::admin::messages::{self, FindMessages, ShowMessage};
 use crate::admin::text::{count, words};

@@ -18,9 +18,9 @@ use self::table::map_text;
 use super::access::AccessCommand;
 use super::options::{Brokers, Listed};
 use super::servers::ServerCommand;
-use super::{is_forced, Mqadmin};
-use crate::admin::cluster::ScopeArgs;
+use super::{Mqadmin, is_forced};
 use crate::admin::Cluster;
+use crate::admin::cluster::ScopeArgs;
 use crate::cli::support::command::{Change, Confirm};
 use crate::cli::support::connect::ClusterArgs;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use crate::admin::text::{time_text, Zone};
+use crate::admin::text::{Zone, time_text};
 use crate::cli::support::output::say;
 use crate::env::Millis;
 
@@ -26,11 +26,7 @@ impl<const N: usize> Table<N> {
     pub(super) fn row(&self, cells: [&dyn Display; N]) {
         let padded = cells.iter().zip(self.widths).map(|(cell, signed)| {
             let width = signed.unsigned_abs();
-            if signed < 0 {
-                format!("{cell:<width$}")
-            } else {
-                format!("{cell:>width$}")
-            }
+            if signed < 0 { format!("{cell:<width$}") } else { format!("{cell:>width$}") }
         });
         say!("{}", Vec::from_iter(padded).join(self.gap).trim_end());
     }

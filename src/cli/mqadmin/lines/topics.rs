@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 
-use super::table::{map_text, time_with_millis, Table};
+use super::table::{Table, map_text, time_with_millis};
 use super::{changed_attributes, masters};
 use crate::admin::record::known_time;
-use crate::admin::topics::order::{order, OrderTopic};
-use crate::admin::{note, Cluster};
+use crate::admin::topics::order::{OrderTopic, order};
+use crate::admin::{Cluster, note};
 use crate::cli::support::output::say;
 use crate::client::Error;
-use crate::proto::body::{permission, BrokerData};
+use crate::proto::body::{BrokerData, permission};
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
 use crate::proto::remoting::response;
 
@@ -212,7 +212,10 @@ pub(super) async fn updated(cluster: &Cluster, topic: &str, names_broker: bool) 
         let attributes = changed_attributes(&it.attributes);
         say!(
             "TopicConfig [topicName={topic}, readQueueNums={}, writeQueueNums={}, perm={perm}, topicFilterType=SINGLE_TAG, topicSysFlag={}, order={}, attributes={attributes}]",
-            it.read_queue_nums, it.write_queue_nums, it.topic_sys_flag, it.order
+            it.read_queue_nums,
+            it.write_queue_nums,
+            it.topic_sys_flag,
+            it.order
         );
     }
     Ok(())

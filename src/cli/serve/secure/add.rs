@@ -3,19 +3,19 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use serde_json::json;
 
 use super::folder::{AUTHORITY, CERTIFICATE, INNER_CREDENTIALS, KEY};
 use super::init::{
-    create_all, name, node, node_files, service, with_port, Node, AUTHORITY_KEY, BROKER_PORT, PEERS, SERVICE_ADDRESS,
-    SHARED_NAMES,
+    AUTHORITY_KEY, BROKER_PORT, Node, PEERS, SERVICE_ADDRESS, SHARED_NAMES, create_all, name, node, node_files,
+    service, with_port,
 };
-use crate::admin::text::{quoted, words};
 use crate::admin::Failure;
+use crate::admin::text::{quoted, words};
 use crate::cli::support::output::{say, tell};
-use crate::env::{real, Env};
+use crate::env::{Env, real};
 use crate::net::tls::Authority;
 
 const FILE_BYTES_MAX: usize = 64 << 10;
@@ -142,10 +142,10 @@ impl AddArgs {
                 }
             }
         }
-        if !self.standby {
-            if let Some(service) = service {
-                flags.push(("--service-address", service.address()));
-            }
+        if !self.standby
+            && let Some(service) = service
+        {
+            flags.push(("--service-address", service.address()));
         }
         words.extend(flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]));
         words
@@ -178,7 +178,9 @@ fn service_address(env: &Env, args: &AddArgs) -> Result<Option<Node>> {
     }
     let recorded = service(text).map_err(|why| anyhow!("{}: {why}", file.display()))?;
     if args.broker_name.is_some() {
-        tell!("warning: the line has no `--service-address`; behind the balancer, a replica group needs a port of its own");
+        tell!(
+            "warning: the line has no `--service-address`; behind the balancer, a replica group needs a port of its own"
+        );
         return Ok(None);
     }
     Ok(Some(recorded))

@@ -8,18 +8,18 @@ use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::add::{add, AddArgs};
-use super::folder::{ADMIN_SECRET, AUTHORITY, CERTIFICATE, INNER_CREDENTIALS, KEY};
 use super::ADMIN;
-use crate::admin::text::quoted;
+use super::add::{AddArgs, add};
+use super::folder::{ADMIN_SECRET, AUTHORITY, CERTIFICATE, INNER_CREDENTIALS, KEY};
 use crate::admin::Failure;
+use crate::admin::text::quoted;
 use crate::cli::serve::peers::is_loopback;
 use crate::cli::support::contexts::Contexts;
 use crate::cli::support::login::Login;
 use crate::cli::support::output::{say, tell};
-use crate::config::controller::{check_peer, ControllerConfig};
+use crate::config::controller::{ControllerConfig, check_peer};
 use crate::config::values;
-use crate::env::{real, Disk, Env, OpenMode};
+use crate::env::{Disk, Env, OpenMode, real};
 use crate::net::tls::Authority;
 use crate::server::{new_inner_credentials, new_secret};
 
@@ -105,11 +105,7 @@ pub(super) fn service(text: &str) -> Result<Node, String> {
 }
 
 pub(super) fn with_port(host: &str, port: impl std::fmt::Display) -> String {
-    if host.contains(':') {
-        format!("[{host}]:{port}")
-    } else {
-        format!("{host}:{port}")
-    }
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 impl Node {

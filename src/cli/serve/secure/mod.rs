@@ -12,9 +12,9 @@ use anyhow::Result;
 use clap::Args;
 
 use self::folder::NodeFolder;
-pub use self::init::{run, SecureCommands};
+pub use self::init::{SecureCommands, run};
 use crate::cli::support::contexts::Contexts;
-use crate::cli::support::login::{read_secret, Login, DEFAULT_NAMESERVER};
+use crate::cli::support::login::{DEFAULT_NAMESERVER, Login, read_secret};
 use crate::cli::support::output::say;
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;

@@ -1,6 +1,6 @@
 //! Traces conflicting settings back to the files that hold them.
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 
 use crate::cli::support::layers::Layers;
 use crate::config::broker::{BrokerSettings, Conflict};

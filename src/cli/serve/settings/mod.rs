@@ -20,8 +20,8 @@ use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
-use crate::config::security::SecurityConfig;
 use crate::config::security::APACHE_TLS_FILE;
+use crate::config::security::SecurityConfig;
 use crate::env::real;
 
 pub use self::given::Given;

@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::{Arg, ArgMatches, Command};
 use tracing::Metadata;
+use tracing_subscriber::EnvFilter;
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::filter_fn;
-use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::fmt::FormatFields;
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::EnvFilter;
 
 use crate::admin::text::bounded_line;
 
@@ -45,11 +45,7 @@ pub fn choose_log_format(matches: &ArgMatches) {
 
 /// Formats an error, warning or hint for standard error, as text or JSON.
 pub fn talk_line(text: &str) -> String {
-    if IS_JSON.load(Ordering::Relaxed) {
-        json::talk(text)
-    } else {
-        bounded_line(text)
-    }
+    if IS_JSON.load(Ordering::Relaxed) { json::talk(text) } else { bounded_line(text) }
 }
 
 /// Logs events of `level` and above, unless `METAQ_LOG` chooses others. Only the first call of a process counts.
@@ -58,10 +54,8 @@ pub fn start_logging(level: &str) {
     // openraft logs every failed heartbeat, so its log is off by default. The controller logs the important events
     // once.
     let is_asked_for = std::env::var("METAQ_LOG").is_ok_and(|chosen| chosen.contains("openraft"));
-    if !is_asked_for {
-        if let Ok(directive) = "openraft=off".parse() {
-            filter = filter.add_directive(directive);
-        }
+    if !is_asked_for && let Ok(directive) = "openraft=off".parse() {
+        filter = filter.add_directive(directive);
     }
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -1,7 +1,7 @@
 //! Formats one value for a table or a template.
 
 use crate::admin::record::{Body, Cell, Listing, Pairs};
-use crate::admin::text::{self, time_text, Zone};
+use crate::admin::text::{self, Zone, time_text};
 
 /// The maximum number of characters of a body that a table shows.
 const SHORT_BODY_CHARS: usize = 60;

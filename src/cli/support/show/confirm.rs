@@ -5,7 +5,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use anyhow::Result;
 use clap::Args;
 
-use super::{table, ListArgs, Screen};
+use super::{ListArgs, Screen, table};
 use crate::admin::cluster::Limits;
 use crate::admin::record::{Listing, Record};
 use crate::admin::text::bounded_line;

@@ -1,6 +1,6 @@
 //! Prints one record for a human reader: one field per line, then its lists, then a message body.
 
-use super::{bold, escaped, table, Screen};
+use super::{Screen, bold, escaped, table};
 use crate::admin::record::{Cell, Listing};
 
 /// Formats `record`, a listing with one row, as lines.

@@ -1,7 +1,7 @@
 //! Chooses the columns for a list of messages, and shortens long bodies in tables.
 
-use super::cell::shorten_bodies;
 use super::ListArgs;
+use super::cell::shorten_bodies;
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Listing;

@@ -23,7 +23,7 @@ pub use self::template::Template;
 use super::output::{tell, write_data};
 use crate::admin::cluster::Limits;
 use crate::admin::record::{Listing, Record};
-use crate::admin::text::{append_json, Zone};
+use crate::admin::text::{Zone, append_json};
 
 /// The output options of a command that prints a list.
 #[derive(Clone, Debug, Default, Args)]
@@ -137,9 +137,5 @@ impl Screen {
 
 /// Bold on a terminal.
 fn bold(text: &str, styled: bool) -> String {
-    if styled {
-        format!("\x1b[1m{text}\x1b[0m")
-    } else {
-        text.to_owned()
-    }
+    if styled { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
 }

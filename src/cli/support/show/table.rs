@@ -1,6 +1,6 @@
 //! Lays out rows as a text table.
 
-use super::{bold, Screen};
+use super::{Screen, bold};
 use crate::admin::record::{Cell, Listing};
 
 /// Blanks between columns.

@@ -3,8 +3,8 @@
 use anyhow::Result;
 
 use super::Screen;
-use crate::admin::record::{Cell, Listing};
 use crate::admin::Failure;
+use crate::admin::record::{Cell, Listing};
 
 /// A parsed `--format` template: text with `{name}` placeholders.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -61,11 +61,7 @@ pub fn pin(process: u32, cpu: usize) -> io::Result<()> {
         libc::CPU_SET(cpu, &mut set);
         libc::sched_setaffinity(process as libc::pid_t, size_of::<libc::cpu_set_t>(), &set)
     };
-    if done == 0 {
-        Ok(())
-    } else {
-        Err(io::Error::last_os_error())
-    }
+    if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
 /// Starts a child process that gets SIGTERM when this one ends, even by a crash.

@@ -2,4 +2,4 @@
 
 mod sets;
 
-pub(super) use sets::{catch_up, displaced, sync, Behind, LiteSet};
+pub(super) use sets::{Behind, LiteSet, catch_up, displaced, sync};

@@ -18,12 +18,12 @@ use crate::broker::lite::{Contact, Names};
 use crate::net::{CallError, Charge};
 use crate::ops::pop::lite::{self, Subscribe};
 use crate::proto::body::lite::{LiteAction, LiteSubscription, LiteSubscriptionBody, Start};
-use crate::proto::body::{to_vec, TopicRouteData};
+use crate::proto::body::{TopicRouteData, to_vec};
 use crate::proto::grpc::lite::unsubscribe_command;
-use crate::proto::grpc::{code, inbound, OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest};
+use crate::proto::grpc::{OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest, code, inbound};
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::NEW_SET;
-use crate::proto::remoting::{request, Command, Language};
+use crate::proto::remoting::{Command, Language, request};
 
 /// Approximate memory of one name in a set.
 const NAME_BYTES: usize = 128;

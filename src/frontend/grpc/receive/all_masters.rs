@@ -4,9 +4,9 @@ use std::pin::pin;
 
 use futures::future::select;
 
-use super::rules::search::{Command, Event, Search, Target};
 use super::rules::Source;
-use super::{one_master, watch, while_wanted, Receive};
+use super::rules::search::{Command, Event, Search, Target};
+use super::{Receive, one_master, watch, while_wanted};
 use crate::actors::state::lock;
 use crate::env::Canary;
 use crate::frontend::grpc::calls::Call;

@@ -1,10 +1,10 @@
 //! Confirms with an HTTP/2 ping that the client has read a response. Only then are its leases auto-renewed; otherwise a
 //! lost response could hide messages for 3 h.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
 

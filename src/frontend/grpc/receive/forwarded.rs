@@ -4,29 +4,29 @@
 //! does not deliver.
 
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures::future::{join_all, select, Either};
+use futures::future::{Either, join_all, select};
 use tokio::sync::oneshot;
 
 use super::rules::forwarded::{self as rule, Event, Forwarded};
-use super::rules::{no_message, Source};
-use super::{arrival, response, while_wanted, Attempt, Receive};
+use super::rules::{Source, no_message};
+use super::{Attempt, Receive, arrival, response, while_wanted};
 use crate::actors::state::lock;
-use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
+use crate::broker::pop::{HELD_AFTER_LOSS_MS, Hide};
 use crate::env::spawn;
 use crate::frontend::grpc::acks::Consuming;
 use crate::frontend::grpc::exchange::Responder;
-use crate::frontend::grpc::links::{unreadable, Forwarder, Link, WRITE_LIMIT_MS};
+use crate::frontend::grpc::links::{Forwarder, Link, WRITE_LIMIT_MS, unreadable};
 use crate::frontend::grpc::places::{self, ConsumeKind, Master};
 use crate::net::Charge;
-use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::Status;
+use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::message::receipt::{Origin, Receipt};
-use crate::proto::message::{lite, properties, record, BodyCrc, RecordView};
-use crate::proto::remoting::requests::{PopLiteMessage, PopMessage, PopResponse, LEASE_HOLDER, UNDELIVERED};
-use crate::proto::remoting::{request, Command};
+use crate::proto::message::{BodyCrc, RecordView, lite, properties, record};
+use crate::proto::remoting::requests::{LEASE_HOLDER, PopLiteMessage, PopMessage, PopResponse, UNDELIVERED};
+use crate::proto::remoting::{Command, request};
 
 /// Approximate memory of a poll's task, besides its filter.
 const POLL_BYTES: usize = 2 << 10;

@@ -1,13 +1,13 @@
 //! Receives from this broker's own queues.
 
-use super::{arrival, response, while_wanted, Attempt, Receive};
-use crate::broker::pop::Hide;
+use super::{Attempt, Receive, arrival, response, while_wanted};
 use crate::broker::BrokerError;
+use crate::broker::pop::Hide;
 use crate::frontend::grpc::exchange::Responder;
 use crate::frontend::grpc::places::ConsumeKind;
 use crate::ops::pop::{self, handle_of};
-use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::Status;
+use crate::proto::grpc::handles::ReceiptHandle;
 
 pub(super) async fn attempt(
     receive: &Receive<'_>,

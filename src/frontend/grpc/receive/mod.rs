@@ -12,7 +12,7 @@ mod response;
 mod rules;
 mod watch;
 
-use std::future::{pending, poll_fn, Future};
+use std::future::{Future, pending, poll_fn};
 use std::pin::pin;
 use std::sync::Mutex;
 use std::task::Poll;
@@ -21,11 +21,11 @@ use h2::RecvStream;
 
 use self::rules::lost_attempts::LostAttempts;
 use self::rules::plan::{Command, Event, Named, Plan, Planner, Scope};
-use self::rules::request::Parameters;
 pub(super) use self::rules::request::POLL_MS_MAX;
+use self::rules::request::Parameters;
 use self::rules::search::Target;
 use self::rules::sources::Sources;
-use self::rules::{no_message, Source};
+use self::rules::{Source, no_message};
 use super::acks::Consuming;
 use super::calls::{self, Call};
 use super::exchange::Responder;
@@ -34,7 +34,7 @@ use super::{group_start, members};
 use crate::actors::state::lock;
 use crate::env::Changes;
 use crate::ops::pop::ReceiveRequest;
-use crate::proto::grpc::{code, ReceiveMessageRequest, Status};
+use crate::proto::grpc::{ReceiveMessageRequest, Status, code};
 
 /// What all receives of one client share.
 #[derive(Default)]

@@ -3,7 +3,7 @@
 use super::rules::attempts::{Attempts, Command, Event};
 use super::rules::no_message;
 use super::rules::search::Target;
-use super::{forwarded, local, while_wanted, Attempt, Receive};
+use super::{Attempt, Receive, forwarded, local, while_wanted};
 use crate::actors::state::lock;
 use crate::frontend::grpc::exchange::Responder;
 use crate::frontend::grpc::places::{ConsumeKind, Place};

@@ -3,14 +3,14 @@
 use tokio::sync::oneshot;
 
 use super::rules::no_message;
-use super::{while_wanted, Receive};
-use crate::broker::pop::{Hide, HELD_AFTER_LOSS_MS};
+use super::{Receive, while_wanted};
+use crate::broker::pop::{HELD_AFTER_LOSS_MS, Hide};
 use crate::env::Threshold;
 use crate::frontend::grpc::calls::Call;
 use crate::frontend::grpc::exchange::{Cancelled, Responder};
 use crate::proto::grpc::code::transport;
 use crate::proto::grpc::handles::ReceiptHandle;
-use crate::proto::grpc::{frame, outbound, ReceiveMessageResponse, Status, Time};
+use crate::proto::grpc::{ReceiveMessageResponse, Status, Time, frame, outbound};
 use crate::proto::message::RecordView;
 
 /// Messages are queued in parts of this size, each when there is room: compressed bodies can unpack to far more.

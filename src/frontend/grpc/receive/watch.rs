@@ -3,14 +3,14 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
+use super::Receive;
 use super::rules::search::Target;
 use super::rules::sources::{Notification, RETRY_AFTER};
-use super::Receive;
 use crate::actors::state::lock;
-use crate::broker::pop::Hide;
 use crate::broker::BrokerError;
+use crate::broker::pop::Hide;
 use crate::env::spawn;
 use crate::frontend::grpc::acks::Consuming;
 use crate::frontend::grpc::group_start;
@@ -19,8 +19,8 @@ use crate::frontend::grpc::places::{ConsumeKind, Master, Place};
 use crate::ops::pop::{self, ReceiveRequest};
 use crate::proto::filter::ExpressionType;
 use crate::proto::grpc::Status;
-use crate::proto::remoting::requests::{PopQueue, INIT_MODE, IS_LITE_CONSUMER, LITE_CLIENT};
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::requests::{INIT_MODE, IS_LITE_CONSUMER, LITE_CLIENT, PopQueue};
+use crate::proto::remoting::{Command, request};
 
 /// Approximate memory of a notification's task.
 const WATCH_BYTES: usize = 4 << 10;

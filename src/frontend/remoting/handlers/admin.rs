@@ -3,27 +3,27 @@
 use std::future::Future;
 
 use super::users::forward;
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::access::shown;
 use crate::actors::state::SettingsError;
-use crate::broker::{attributes, BrokerError, Effect};
-use crate::config::broker::{UpdateError, MOVED_TO};
+use crate::broker::{BrokerError, Effect, attributes};
+use crate::config::broker::{MOVED_TO, UpdateError};
 use crate::config::{properties, used};
-use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
+use crate::frontend::remoting::responses::refusal;
 use crate::ops::admin::{changes, closing};
 use crate::ops::misses;
 use crate::proto::body::lists::{DeletedGroups, QueueMapping};
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
-    from_slice, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType, TopicList,
+    GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType, TopicList, from_slice,
 };
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
-    UpdateAndCreateTopic, UpdateAndGetGroupForbidden, MASTER_ONLY,
+    MASTER_ONLY, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
 };
-use crate::proto::remoting::{request, response, Response};
+use crate::proto::remoting::{Response, request, response};
 
 /// The field that marks a request which a slave has forwarded to its master.
 const PASSED_ON: &str = "passedOn";
@@ -250,10 +250,8 @@ fn check_min_in_sync(changes: &str, group: &Group) -> Result<(), String> {
 /// Starts a cleanup of expired consume queues (request 306) or, with `delete`, of expired commit log segments (request
 /// 329). As in RocketMQ, the response does not wait for it.
 pub fn clean(call: &Call, delete: bool) -> Result<Response, Refused> {
-    if delete {
-        if let Some(clock) = &call.backend.node.env.checked_clock {
-            clock.confirm();
-        }
+    if delete && let Some(clock) = &call.backend.node.env.checked_clock {
+        clock.confirm();
     }
     call.backend.maintenance.clean(delete);
     Ok(Response::success())

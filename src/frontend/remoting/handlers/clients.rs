@@ -1,24 +1,24 @@
 //! Handlers for heartbeats, consumer lists and queue locks.
 
 use super::pop::{holder, named_holder};
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::access::Denied;
+use crate::broker::QueueKey;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
-use crate::broker::QueueKey;
+use crate::frontend::Backend;
 use crate::frontend::forwarding::client_address;
 use crate::frontend::remoting::gate::refuse;
-use crate::frontend::Backend;
 use crate::ops::groups::{self, Locks};
 use crate::ops::pop::{self, retries};
 use crate::ops::send_back;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::{
-    from_slice, CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
+    CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue, from_slice,
 };
-use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
-use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient, IS_GRPC};
 use crate::proto::remoting::Response;
+use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
+use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, IS_GRPC, UnregisterClient};
 
 /// HEART_BEAT (34): registers a client with its producer groups, consumer groups and subscriptions.
 pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {

@@ -1,6 +1,6 @@
 //! The epochs of the log, for `mqadmin getBrokerEpoch`.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::Call;
 use crate::proto::remoting::Response;

@@ -11,9 +11,9 @@ use crate::maps::CollectMap;
 use crate::proto::body::accounts::WITH_ACCOUNTS;
 use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
-use crate::proto::pages::{json_len, page_of, NumberedPage, ONLY_DECLARED, PAGE_BYTES};
-use crate::proto::remoting::requests::{GroupsFrom, NextPage, TablePage, TopicsFrom};
+use crate::proto::pages::{NumberedPage, ONLY_DECLARED, PAGE_BYTES, json_len, page_of};
 use crate::proto::remoting::Response;
+use crate::proto::remoting::requests::{GroupsFrom, NextPage, TablePage, TopicsFrom};
 
 /// GET_ALL_TOPIC_CONFIG (21): exports the topic table.
 pub fn topics(call: &Call) -> Result<Response, Refused> {

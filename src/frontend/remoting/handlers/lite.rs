@@ -5,19 +5,19 @@ use std::sync::Arc;
 
 use super::pop::{holder, named_holder, while_permitted};
 use super::whereabouts::may_see_group;
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
+use crate::broker::BrokerError;
 use crate::broker::lite::Contact;
 use crate::broker::pop::Hide;
-use crate::broker::pull::{flag, ReadStatus};
-use crate::broker::BrokerError;
-use crate::ops::admin::lite::{lite_report, LiteQuery};
+use crate::broker::pull::{ReadStatus, flag};
+use crate::ops::admin::lite::{LiteQuery, lite_report};
 use crate::ops::pop::lite::{self, LitePull, Subscribe};
 use crate::ops::pop::{Delivery, ReceiveRequest};
 use crate::proto::body::from_slice;
 use crate::proto::body::lite::LiteSubscriptionBody;
 use crate::proto::filter::ExpressionType;
-use crate::proto::remoting::requests::{GetLiteTopics, PopLiteMessage, PullHeader, LITE_TOPIC, NEW_SET};
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::requests::{GetLiteTopics, LITE_TOPIC, NEW_SET, PopLiteMessage, PullHeader};
+use crate::proto::remoting::{Response, response};
 
 /// LITE_SUBSCRIPTION_CTL (200071): changes a client's lite subscriptions. If one change is refused, the earlier ones
 /// stay in effect.

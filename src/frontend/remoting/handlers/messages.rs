@@ -1,17 +1,17 @@
 //! Requests about one stored message: queries, send-backs and recalls.
 
 use super::{Call, Refused};
-use crate::broker::send_back::{Keeps, SendBackRequest};
 use crate::broker::BrokerError;
+use crate::broker::send_back::{Keeps, SendBackRequest};
 use crate::env::Millis;
-use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
+use crate::frontend::remoting::responses::refusal;
 use crate::ops::recall::Recall;
 use crate::ops::{self, messages};
 use crate::proto::remoting::requests::{
     ConsumerSendMsgBack, QueryMessage, QueryMessageResponse, RecallMessage, ViewMessageById,
 };
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::{Response, response};
 use crate::store::index::KeyQuery;
 
 /// QUERY_MESSAGE (12): looks up messages in the key index.

@@ -36,14 +36,14 @@ use crate::access::{Need, User};
 use crate::actors::address::Stopping;
 use crate::actors::state::{Lane, NotApplied};
 use crate::broker::BrokerError;
+use crate::frontend::Backend;
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::refusal;
-use crate::frontend::Backend;
 use crate::ha::leadership::NotPromoted;
 use crate::net::ConnectionHandle;
 use crate::ops::access::{Invalid, Ticket};
 use crate::proto::body::to_vec;
-use crate::proto::remoting::{own_request, request, response, Command, ExtFields, FieldError, HeadError, Response};
+use crate::proto::remoting::{Command, ExtFields, FieldError, HeadError, Response, own_request, request, response};
 
 /// A request and where it came from.
 pub(crate) struct Call {

@@ -1,11 +1,11 @@
 //! Assignment of queues by the broker, and whether a group pulls a topic or receives it by POP.
 
 use super::exports::{keep_page, page};
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::broker::modes::Mode;
 use crate::frontend::Backend;
 use crate::ops::assignment;
-use crate::proto::body::{from_slice, QueryAssignmentResponseBody, SetMessageRequestModeRequestBody};
+use crate::proto::body::{QueryAssignmentResponseBody, SetMessageRequestModeRequestBody, from_slice};
 use crate::proto::remoting::Response;
 
 /// QUERY_ASSIGNMENT (400): returns the queues that the broker assigns to a consumer. Without a list, the client keeps

@@ -1,20 +1,20 @@
 //! Handlers that query and commit consumer offsets, and look up a queue's offsets.
 
 use super::{Call, Refused};
+use crate::broker::QueueKey;
 use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::offsets::Commit;
 use crate::broker::send_back::Keeps;
-use crate::broker::QueueKey;
 use crate::env::Millis;
 use crate::frontend::Backend;
 use crate::ops::offsets::{self, GroupQueue};
 use crate::ops::pop::lite::{self, LiteSearch};
-use crate::proto::remoting::requests::{
-    BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, OffsetResponse, QueryConsumerOffset,
-    SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset, LITE_TOPIC, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO,
-};
-use crate::proto::remoting::Response;
 use crate::proto::QueueOffset;
+use crate::proto::remoting::Response;
+use crate::proto::remoting::requests::{
+    BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, LITE_TOPIC, OffsetResponse, QueryConsumerOffset,
+    SUBSCRIBED_AT, SUBSCRIBED_MS_AGO, SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset,
+};
 use crate::store::Boundary;
 
 /// QUERY_CONSUMER_OFFSET (14): returns the offset from which a consumer group continues in a queue.

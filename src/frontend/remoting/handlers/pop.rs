@@ -5,25 +5,25 @@ use std::future::Future;
 use std::pin::pin;
 use std::sync::Arc;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
-use super::{lite, retry_limit, Call, Refused};
+use super::{Call, Refused, lite, retry_limit};
 use crate::broker::pop::{Handle, Hide, Holder, Token, Validity};
 use crate::broker::{BrokerError, QueueKey};
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::Answer;
 use crate::ops::offsets;
-use crate::ops::pop::{self, handle_of, Delivery, Hiding, ReceiveRequest};
+use crate::ops::pop::{self, Delivery, Hiding, ReceiveRequest, handle_of};
 use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
-use crate::proto::message::receipt::{epoch_of, revive_queue_of, Origin, Receipt};
+use crate::proto::message::receipt::{Origin, Receipt, epoch_of, revive_queue_of};
 use crate::proto::remoting::requests::{
-    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, ATTEMPT_ID, DEAD_LETTER, INIT_MODE,
-    IS_LITE_CONSUMER, LEASE_HOLDER, LITE_CLIENT, LITE_TOPIC, STALE_HANDLE, SUSPEND, UNDELIVERED,
+    ATTEMPT_ID, AckMessage, ChangeInvisibleTimeResponse, DEAD_LETTER, INIT_MODE, IS_LITE_CONSUMER, LEASE_HOLDER,
+    LITE_CLIENT, LITE_TOPIC, PopMessage, PopQueue, PopResponse, STALE_HANDLE, SUSPEND, UNDELIVERED,
 };
-use crate::proto::remoting::{request, response, Response, ResponseFrame};
+use crate::proto::remoting::{Response, ResponseFrame, request, response};
 
 /// The most messages of one batch ack.
 const ACKS_MAX: usize = 65_536;

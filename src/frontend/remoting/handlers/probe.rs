@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all};
 
-use super::{json, Call};
-use crate::actors::broker::reach::{accepts, exchange, reaches, Exchange};
-use crate::actors::state::{lock, Node};
+use super::{Call, json};
+use crate::actors::broker::reach::{Exchange, accepts, exchange, reaches};
+use crate::actors::state::{Node, lock};
 use crate::frontend::remoting::relay::Handling;
 use crate::net::tls::is_about_certificate;
-use crate::proto::body::peers::{PeerRefusal, PeerReport, OF_MASTER, REPORT};
-use crate::proto::remoting::{response, Response};
+use crate::proto::body::peers::{OF_MASTER, PeerRefusal, PeerReport, REPORT};
+use crate::proto::remoting::{Response, response};
 
 /// The outcome of each probe, by server address.
 type Exchanges = BTreeMap<String, Exchange>;

@@ -1,6 +1,6 @@
 //! The handler by which brokers divide the rates of consumer groups among them.
 
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::Response;
 

@@ -4,22 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
 use super::{Call, Refused};
-use crate::access::{subject_user, Actions, Caller, Need, Source};
+use crate::access::{Actions, Caller, Need, Source, subject_user};
 use crate::actors::state::store_failure;
 use crate::frontend::Backend;
 use crate::maps::CollectMap;
 use crate::ops::admin::record::{Recording, Subject};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
-use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, COMMAND, UNRECORDED};
+use crate::proto::body::changes::{self, COMMAND, ChangeList, ChangeQuery, RecordedChange, UNRECORDED};
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::misses::EndMisses;
 use crate::proto::body::{
-    from_slice, ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList,
-    TopicConfigList, TopicList,
+    ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
+    TopicList, from_slice,
 };
 use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::request::*;
-use crate::proto::remoting::{own_request, requests as header, response, Response};
+use crate::proto::remoting::{Response, own_request, requests as header, response};
 
 /// Runs `serve`, and adds the request with its outcome to the record of changes.
 pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Response, Refused>>) -> Response {
@@ -51,11 +51,7 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
             Some([(changes::SKIPPED.to_owned(), format!("offset {offset} of {topic}, queue {queue}"))].into());
     }
     let is_recorded = recording.finish(error.as_deref()).await;
-    if is_recorded || error.is_some() {
-        response
-    } else {
-        response.with(UNRECORDED, "true")
-    }
+    if is_recorded || error.is_some() { response } else { response.with(UNRECORDED, "true") }
 }
 
 /// The group's effective positions in queues without a stored offset. They are recorded before a reset or a clone, so
@@ -124,20 +120,12 @@ fn subjects(call: &Call) -> Result<Vec<Subject>, Refused> {
             let EndMisses { group, queues } = from_slice(body)?;
             // A request without ranges only tests the caller's rights.
             let topics = BTreeSet::from_iter(queues.into_iter().filter(|it| !it.misses.is_empty()).map(|it| it.topic));
-            if topics.is_empty() {
-                Vec::new()
-            } else {
-                vec![Subject::Misses { group, topics }]
-            }
+            if topics.is_empty() { Vec::new() } else { vec![Subject::Misses { group, topics }] }
         }
         own_request::SKIP_MESSAGE => vec![Subject::Group(header::SkipMessage::decode(ext)?.group.into())],
         UPDATE_AND_GET_GROUP_FORBIDDEN => {
             let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
-            if header.readable.is_some() {
-                vec![Subject::Group(header.group.into())]
-            } else {
-                Vec::new()
-            }
+            if header.readable.is_some() { vec![Subject::Group(header.group.into())] } else { Vec::new() }
         }
         SET_MESSAGE_REQUEST_MODE => {
             let SetMessageRequestModeRequestBody { consumer_group: group, topic, .. } = from_slice(body)?;

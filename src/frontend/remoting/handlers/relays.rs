@@ -8,7 +8,7 @@ use crate::net::CallError;
 use crate::ops::messages::record_at;
 use crate::proto::message::ids;
 use crate::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
-use crate::proto::remoting::{request, response, version, Command, Response};
+use crate::proto::remoting::{Command, Response, request, response, version};
 
 /// How long a client may take to respond.
 const LIMIT: Duration = Duration::from_secs(10);

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use futures::future::{join, OptionFuture};
+use futures::future::{OptionFuture, join};
 
 use super::{Call, Refused};
-use crate::actors::state::{store_failure, Settings};
+use crate::actors::state::{Settings, store_failure};
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
 use crate::env::{Canary, Millis, Point};
@@ -14,9 +14,9 @@ use crate::frontend::remoting::responses::send_refusal;
 use crate::frontend::remoting::send::message;
 use crate::ops::send::tags_code;
 use crate::proto::message::properties::{self, Edit};
-use crate::proto::message::{encode_record, ids, NewRecord};
+use crate::proto::message::{NewRecord, encode_record, ids};
 use crate::proto::remoting::requests::{PushReplyMessage, SendHeader, SendResponse};
-use crate::proto::remoting::{request, response, Command, Response};
+use crate::proto::remoting::{Command, Response, request, response};
 use crate::store::AppendBatch;
 
 /// How long the requesting client may take to confirm a reply.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::exports::{page, requested_page};
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::access::{Actions, Kind, Need};
 use crate::ops::admin::topics::topic_figures;
 use crate::ops::admin::whereabouts::counts::Deletions;
@@ -11,8 +11,8 @@ use crate::ops::admin::{last_hour, usage};
 use crate::proto::body::reports::{GroupSummary, MinuteSample, MinuteSamples, Rows, TopicReport};
 use crate::proto::body::usage::USAGE_ROWS_MAX;
 use crate::proto::message::names::dlq_topic;
-use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange};
 use crate::proto::remoting::Response;
+use crate::proto::remoting::requests::{GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange};
 
 /// Approximate size of a row, for sizing a page.
 const ROW_BYTES: usize = 512;

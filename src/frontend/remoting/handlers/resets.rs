@@ -6,23 +6,23 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::sync::oneshot;
 
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::actors::address::Stopping;
 use crate::actors::state::Node;
 use crate::broker::{BrokerError, QueueKey};
-use crate::env::{spawn, Millis};
+use crate::env::{Millis, spawn};
 use crate::frontend::Backend;
 use crate::maps::CollectMap;
 use crate::net::ConnectionHandle;
 use crate::ops::admin::skip::{Skip, Skipped};
 use crate::ops::resets::{self, CloneGroup, QueueOffsets, Reset, Target};
 use crate::proto::body::{
-    from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC,
+    GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC, from_slice, to_vec,
 };
 use crate::proto::remoting::requests::{
-    CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset, SkipMessage, SKIPPED,
+    CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset, SKIPPED, SkipMessage,
 };
-use crate::proto::remoting::{request, response, Command, Language, Response};
+use crate::proto::remoting::{Command, Language, Response, request, response};
 
 /// How long a member may take to report its offsets.
 const STATUS_LIMIT: Duration = Duration::from_secs(5);

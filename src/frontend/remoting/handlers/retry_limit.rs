@@ -8,7 +8,7 @@ use crate::env::Canary;
 use crate::proto::body::from_slice;
 use crate::proto::body::running::ConsumerSettings;
 use crate::proto::remoting::requests::{GetConsumerRunningInfo, PopMessage};
-use crate::proto::remoting::{request, response, Command, Language};
+use crate::proto::remoting::{Command, Language, request, response};
 
 /// How long a receive waits for the consumer's response.
 const ASK_LIMIT: Duration = Duration::from_secs(2);

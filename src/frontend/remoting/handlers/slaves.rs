@@ -11,21 +11,21 @@ use super::{Call, Refused};
 use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
 use crate::actors::ha::FollowState;
-use crate::broker::metadata_sync::{tells_now, HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS, REWINDS};
 use crate::broker::BrokerError;
+use crate::broker::metadata_sync::{HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS, REWINDS, tells_now};
 use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership::Event;
 use crate::ha::replicas::SlaveId;
 use crate::proto::body::peers;
 use crate::proto::body::{
-    from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
+    DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo, from_slice, to_vec,
 };
 use crate::proto::remoting::requests::{
     ExchangeBrokerHaInfo, KeptOffsetsResponse, LeaveMasterResponse, MetadataMarks, PromoteBroker,
     PromoteBrokerResponse, Standing, Supersede,
 };
-use crate::proto::remoting::{request, Response};
+use crate::proto::remoting::{Response, request};
 use crate::store::parked;
 
 /// WAIT_METADATA_CHANGE (70001): a slave's long poll, which returns when the master's tables or replica group have

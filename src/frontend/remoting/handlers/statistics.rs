@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{json, Call, Refused};
-use crate::broker::admin::statistics::Statistics;
+use super::{Call, Refused, json};
 use crate::broker::BrokerError;
+use crate::broker::admin::statistics::Statistics;
 use crate::config::broker::{BrokerRole, BrokerSettings};
-use crate::ops::admin::progress::{progress_of, Progress, Wanted};
-use crate::ops::admin::queues::{asked_subscription, entries, EntryQuery};
+use crate::ops::admin::progress::{Progress, Wanted, progress_of};
+use crate::ops::admin::queues::{EntryQuery, asked_subscription, entries};
 use crate::ops::admin::{clients, offsets, progress as consumption, topics};
 use crate::proto::body::route::{REPLICA_GROUP_ID, SETTINGS_IN_EFFECT};
 use crate::proto::body::{DataVersion, KvTable};
@@ -16,7 +16,7 @@ use crate::proto::remoting::requests::{
     GetProducerConnectionList, GetTopicStatsInfo, QueryConsumeQueue, QueryConsumeTimeSpan, QueryCorrectionOffset,
     QuerySubscriptionByConsumer, QueryTopicConsumeByWho, QueryTopicsByConsumer, ViewBrokerStatsData,
 };
-use crate::proto::remoting::{response, version, Response};
+use crate::proto::remoting::{Response, response, version};
 
 /// GET_BROKER_CONFIG (26): returns the broker's settings as properties.
 pub fn config(call: &Call) -> Result<Response, Refused> {
@@ -30,10 +30,10 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
         settings.config.broker_role = if waits { BrokerRole::SyncMaster } else { BrokerRole::AsyncMaster };
     }
     let mut response = settings_response(&settings, &version);
-    if let Some(group) = call.backend.node.member().and_then(|member| member.group()) {
-        if !settings.extra.service_address.is_empty() {
-            response = response.with(REPLICA_GROUP_ID, group.id.to_string());
-        }
+    if let Some(group) = call.backend.node.member().and_then(|member| member.group())
+        && !settings.extra.service_address.is_empty()
+    {
+        response = response.with(REPLICA_GROUP_ID, group.id.to_string());
     }
     Ok(match call.backend.node.pending_settings().in_effect() {
         Some(values) => response.with(SETTINGS_IN_EFFECT, values),

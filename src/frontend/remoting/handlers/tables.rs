@@ -1,7 +1,7 @@
 //! Handlers by which a slave copies its master's tables and queue locks under automatic failover.
 
 use super::exports::{page, requested_page};
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::actors::broker::slave_sync::stamps;
 use crate::broker::table_copy::TableChangeRequest;
 use crate::frontend::Backend;

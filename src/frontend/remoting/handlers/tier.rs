@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::actors::broker::tier::check::Check;
 use crate::broker::BrokerError;
 use crate::proto::body::from_slice;

@@ -1,7 +1,7 @@
 //! Handlers that report the timer's checkpoint and metrics to Apache's slaves.
 
 use super::Call;
-use crate::broker::admin::timers::{checkpoint_body, TimerMetrics};
+use crate::broker::admin::timers::{TimerMetrics, checkpoint_body};
 use crate::proto::body::to_vec;
 use crate::proto::remoting::Response;
 

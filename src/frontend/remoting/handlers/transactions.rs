@@ -1,13 +1,13 @@
 //! Handlers that commit or roll back a transaction, or resume one that has used up its back-checks.
 
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::actors::broker::transaction_checker::resumed::resumed;
 use crate::actors::state::store_failure;
 use crate::broker::transaction::Decision;
 use crate::ops::transactions::{self, End};
 use crate::proto::message::{ids, sys_flag};
 use crate::proto::remoting::requests::{EndTransaction, ResumeCheckHalfMessage};
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::{Response, response};
 
 /// END_TRANSACTION (37): commits or rolls back a transaction. Clients usually send it one-way; otherwise it gets a
 /// response.

@@ -4,23 +4,23 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
-use super::{json, users_repeat, Call, Refused};
-use crate::access::requests::{changes_users, LAST_RESORT};
-use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Denied, Entry, PolicyType, Table};
+use super::{Call, Refused, json, users_repeat};
+use crate::access::requests::{LAST_RESORT, changes_users};
+use crate::access::{Caller, ChangeError, Denied, Entry, PolicyType, Table, sealed, shown, subject_user};
 use crate::actors::security::Upstream;
-use crate::broker::metadata_sync::HOLD_MS;
 use crate::broker::BrokerError;
-use crate::frontend::remoting::gate;
+use crate::broker::metadata_sync::HOLD_MS;
 use crate::frontend::Backend;
-use crate::net::{connect, NoRequests, OwnedConnection, Request};
+use crate::frontend::remoting::gate;
+use crate::net::{NoRequests, OwnedConnection, Request, connect};
 use crate::ops::access::{change_users, users_of_broker};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::{AclRequest, CheckAccess, ListAcls, ListUsers, UserRequest, WaitAccessChange};
 use crate::proto::remoting::signature::Signed;
-use crate::proto::remoting::{frame, own_request, request, response, Command, Head, Response};
+use crate::proto::remoting::{Command, Head, Response, frame, own_request, request, response};
 
 /// How long a slave waits for its master when it passes a change on.
 const FORWARD_LIMIT: Duration = Duration::from_secs(4);
@@ -42,7 +42,7 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
         match upstream {
             Upstream::Master(master) => return forward(call, call.command.clone(), &master).await,
             Upstream::Unknown => {
-                return Err("users are changed at the master, which this broker cannot reach".to_owned().into())
+                return Err("users are changed at the master, which this broker cannot reach".to_owned().into());
             }
             Upstream::Foreign => {}
         }
@@ -228,11 +228,7 @@ pub fn list_acls(call: &Call) -> Result<Response, Refused> {
 }
 
 fn list<T: serde::Serialize>(items: Vec<T>) -> Response {
-    if items.is_empty() {
-        Response::success()
-    } else {
-        json(&items)
-    }
+    if items.is_empty() { Response::success() } else { json(&items) }
 }
 
 /// WAIT_ACCESS_CHANGE (70013): a slave's long poll for the encrypted user table. It needs the inner credentials,

@@ -10,7 +10,7 @@ use crate::actors::broker::members;
 use crate::actors::state::{Node, Replication};
 use crate::config::broker::BrokerSettings;
 use crate::maps::CollectMap;
-use crate::proto::remoting::{own_request, Command};
+use crate::proto::remoting::{Command, own_request};
 
 /// The field of REPEAT_ACCESS_CHANGE that holds the code of the original request.
 pub(super) const CODE: &str = "change";

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use super::{json, Call, Refused};
+use super::{Call, Refused, json};
 use crate::access::{Actions, Need};
 use crate::broker::BrokerError;
 use crate::frontend::Backend;
-use crate::ops::admin::whereabouts::{await_index, Finder};
+use crate::ops::admin::whereabouts::{Finder, await_index};
 use crate::ops::messages::record_at;
-use crate::proto::remoting::requests::{GetMessageStates, GetWaitingMessages};
 use crate::proto::remoting::Response;
+use crate::proto::remoting::requests::{GetMessageStates, GetWaitingMessages};
 
 /// GET_MESSAGE_STATES (70043): finds messages by key or position, and reports their delivery state.
 pub async fn states(call: &Call) -> Result<Response, Refused> {

@@ -7,23 +7,23 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-use super::held::{put, requests_in, Held, LastHeartbeat, Request};
-use super::link::{put_signal, Link, OUTPUT_BYTES_MAX, TAKES_PROBES};
-use super::local::Local;
-use super::rules::handling::{Handling, Kind, HOLD};
-use super::rules::messages::{BrokerState, ChangeCommand, ClientState, Command, Diversion, Facts, Refusal, Verdict};
-use super::rules::Router;
-use super::upstream::{Polled, Upstream};
 use super::MemberService;
+use super::held::{Held, LastHeartbeat, Request, put, requests_in};
+use super::link::{Link, OUTPUT_BYTES_MAX, TAKES_PROBES, put_signal};
+use super::local::Local;
+use super::rules::Router;
+use super::rules::handling::{HOLD, Handling, Kind};
+use super::rules::messages::{BrokerState, ChangeCommand, ClientState, Command, Diversion, Facts, Refusal, Verdict};
+use super::upstream::{Polled, Upstream};
 use crate::actors::failover::Standing;
 use crate::broker::BrokerError;
 use crate::env::Subscriber;
 use crate::frontend::callers::Callers;
 use crate::frontend::remoting::owed::Owed;
-use crate::frontend::remoting::responses::{refusal, ReplyTo};
+use crate::frontend::remoting::responses::{ReplyTo, refusal};
 use crate::frontend::remoting::service::callers_of;
 use crate::net::{Charge, ConnectionHandle, Output};
-use crate::proto::remoting::{own_request, request, response, Head, RawFrame, Response};
+use crate::proto::remoting::{Head, RawFrame, Response, own_request, request, response};
 
 /// The bytes of one client's held or relayed requests above which no more are read.
 const REQUEST_BYTES_MAX: usize = 4 << 20;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::frontend::remoting::owed::Owed;
 use crate::net::{Charge, Gauge};
-use crate::proto::body::{from_slice, HeartbeatData};
-use crate::proto::remoting::{frame, request, Command, Head, RawFrame};
+use crate::proto::body::{HeartbeatData, from_slice};
+use crate::proto::remoting::{Command, Head, RawFrame, frame, request};
 
 /// Approximate memory of a held request, besides its frame.
 pub(super) const ENTRY_BYTES: usize = 96;
@@ -157,10 +157,6 @@ impl LastHeartbeat {
 
     /// The frames to replay; empty if there is no recent heartbeat.
     pub(super) fn frames(&self, now: Duration) -> &[u8] {
-        if now.saturating_sub(self.noted) > HEARTBEAT_AGE_MAX {
-            &[]
-        } else {
-            &self.frames
-        }
+        if now.saturating_sub(self.noted) > HEARTBEAT_AGE_MAX { &[] } else { &self.frames }
     }
 }

@@ -9,17 +9,17 @@ use std::pin::pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::future::{select, BoxFuture, Either};
+use futures::future::{BoxFuture, Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
 
-use super::held::{put, Request, ENTRY_BYTES};
+use super::held::{ENTRY_BYTES, Request, put};
 use super::rules::CLIENT_ADDRESS;
 use crate::env::{Env, Party, Stream};
 use crate::frontend::remoting::link_probes::PROBE;
 use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::{self, Charge, ConnectionHandle};
-use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{Command, Head, RawFrame, Response, Serialization, frame, own_request, response};
 
 /// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`] itself. Up to 0.4.0, it passed probes on to
 /// its client.

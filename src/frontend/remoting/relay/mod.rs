@@ -22,14 +22,14 @@ use tokio::sync::mpsc;
 
 use self::connection::MemberConnection;
 use self::local::Run;
-pub(crate) use self::rules::handling::{Handling, HOLD};
+pub(crate) use self::rules::handling::{HOLD, Handling};
 use super::responses::ReplyTo;
 use super::send::{is_one_way_send, reason_of};
-use super::service::{has_short_response, BrokerService};
+use super::service::{BrokerService, has_short_response};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::state::lock;
 use crate::broker::admin::losses::Losses;
-use crate::env::{spawn, ConnectionId, Env, LogLimit, Pass, Retry, Subscriber};
+use crate::env::{ConnectionId, Env, LogLimit, Pass, Retry, Subscriber, spawn};
 use crate::frontend::Backend;
 use crate::net::{Budget, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::ops::send::note_lost_one_way;

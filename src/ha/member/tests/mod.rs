@@ -7,16 +7,16 @@ mod record;
 
 use std::sync::Arc;
 
+use super::Member;
 use super::heartbeat::Start;
 use super::messages::{Command, Event, Facts};
 use super::record::{MemberRecord, Stage};
 use super::standing::Phase::{self, HandingOver, Joining, Manual, Master, Promoting, Reopening, Slave};
 use super::standing::Standing;
-use super::Member;
 use crate::config::broker::BrokerSettings;
 use crate::env::Millis;
-use crate::proto::controller::{self, Application, Group, Heartbeat, HeartbeatAnswer};
 use crate::proto::PhysicalOffset;
+use crate::proto::controller::{self, Application, Group, Heartbeat, HeartbeatAnswer};
 use crate::store::epoch::Epochs;
 
 const PHASES: [Phase; 7] = [Manual, Joining, Slave, Promoting, Master, HandingOver, Reopening];

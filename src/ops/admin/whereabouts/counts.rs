@@ -8,20 +8,20 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 
 use super::records::Record;
-use super::waiting::{beginnings, queue_of, TIMER_LEVEL};
+use super::waiting::{TIMER_LEVEL, beginnings, queue_of};
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::lock;
-use crate::broker::admin::waiting::DueCounts;
 use crate::broker::BrokerError;
+use crate::broker::admin::waiting::DueCounts;
 use crate::env::Millis;
 use crate::ops::admin::filtered::entries;
 use crate::ops::admin::group_report::GroupReporter;
+use crate::proto::PhysicalOffset;
 use crate::proto::body::reports::Waiting;
 use crate::proto::message::properties::{
     TIMER_DEL_UNIQKEY, TIMER_QUEUE_OFFSET, TIMER_ROLL_TIMES, TRANSACTION_PREPARED_QUEUE_OFFSET,
 };
 use crate::proto::message::system::TRANS_HALF_TOPIC;
-use crate::proto::PhysicalOffset;
 use crate::store::{ConsumeQueue, QueueEntry, Store};
 
 /// The most bytes that one report reads. The next report continues where it stopped.
@@ -79,7 +79,7 @@ impl WaitingCounter {
             waiting.delayed = delayed;
             waiting.next_due = Some(next_due.0);
         }
-        *kept = Some(scan).filter(|_| outcome != Outcome::Void);
+        *kept = (outcome != Outcome::Void).then_some(scan);
         Ok(all)
     }
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::records::Record;
 use super::Finder;
+use super::records::Record;
 use crate::actors::state::lite;
 use crate::broker::lite::LiteGroup;
 use crate::broker::pop::Book;
@@ -11,10 +11,10 @@ use crate::broker::pull::Chosen;
 use crate::broker::{BrokerError, QueueKey};
 use crate::ops::admin::filtered::subscription_of;
 use crate::ops::pop::retries::received_topics;
-use crate::proto::body::whereabouts::{FailedMessage, MessageStates, Reader, ReaderState};
 use crate::proto::body::MessageModel;
+use crate::proto::body::whereabouts::{FailedMessage, MessageStates, Reader, ReaderState};
 use crate::proto::filter::Filter;
-use crate::proto::message::system::{is_system_group, SCHEDULE_TOPIC, TIMER_TOPIC};
+use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC, is_system_group};
 use crate::proto::message::{hash, names, properties};
 use crate::store::MessageFilter;
 

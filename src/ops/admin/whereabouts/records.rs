@@ -2,15 +2,15 @@
 
 use std::net::SocketAddr;
 
-use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
+use crate::broker::timer::DueSecond;
 use crate::env::Millis;
 use crate::ops::admin::unreadable;
-use crate::proto::body::whereabouts::{FoundMessage, MessageState};
-use crate::proto::message::{ids, lite, properties, record, system, BodyCrc};
 use crate::proto::PhysicalOffset;
-use crate::store::index::{KeyQuery, QUERY_RECORDS_MAX};
+use crate::proto::body::whereabouts::{FoundMessage, MessageState};
+use crate::proto::message::{BodyCrc, ids, lite, properties, record, system};
 use crate::store::Store;
+use crate::store::index::{KeyQuery, QUERY_RECORDS_MAX};
 
 pub(super) struct Record {
     pub topic: String,

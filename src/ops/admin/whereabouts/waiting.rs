@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use super::records::{Identity, Record};
 use super::Finder;
+use super::records::{Identity, Record};
 use crate::actors::broker::delayed;
-use crate::broker::timer::record::{ROLL_WINDOW_SEC, TIMER_QUEUE};
 use crate::broker::BrokerError;
+use crate::broker::timer::record::{ROLL_WINDOW_SEC, TIMER_QUEUE};
 use crate::env::Millis;
 use crate::ops::admin::filtered::entries;
 use crate::ops::admin::group_report::GroupReporter;
 use crate::ops::admin::unreadable;
 use crate::proto::body::whereabouts::{FoundMessage, MessageState, WaitingMessages};
-use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use crate::proto::message::DelayLevels;
+use crate::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use crate::store::{Boundary, ConsumeQueue, Store};
 
 /// The maximum number of records read for one page of waiting messages. The next two constants limit the bytes read and

@@ -8,19 +8,19 @@ mod subscribe;
 
 use std::sync::Arc;
 
-pub(crate) use pull::{pull, LitePull};
+pub(crate) use pull::{LitePull, pull};
 pub(crate) use receive::{has_ready_names, receive};
-pub(crate) use search::{at_time, LiteSearch};
-pub(crate) use subscribe::{subscribe, Subscribe};
+pub(crate) use search::{LiteSearch, at_time};
+pub(crate) use subscribe::{Subscribe, subscribe};
 
-use super::sources::readable_topic;
 use super::PopContext;
+use super::sources::readable_topic;
 use crate::actors::state::{Lane, Log};
+use crate::broker::BrokerError;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::Reader;
 use crate::broker::pop::Holder;
 use crate::broker::topics::TopicView;
-use crate::broker::BrokerError;
 use crate::store::lite::{LiteRead, LiteReadRequest};
 use crate::store::{StoreError, Wait};
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::super::sources::check_group;
-use super::super::{wait, PopContext};
+use super::super::{PopContext, wait};
 use crate::actors::state::receive_lines::Watch;
-use crate::actors::state::{store_failure, Lane};
+use crate::actors::state::{Lane, store_failure};
 use crate::broker::pull::ReadStatus;
 use crate::broker::{BrokerError, QueueKey};
 use crate::ops::throttle::{Available, Gate};

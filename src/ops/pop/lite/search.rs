@@ -1,11 +1,11 @@
 //! Finds the offset of a time within one lite topic.
 
 use super::super::PopContext;
-use crate::actors::state::{store_failure, Lane, Log};
+use crate::actors::state::{Lane, Log, store_failure};
 use crate::broker::BrokerError;
-use crate::proto::message::{lite, record, BodyCrc};
-use crate::store::lite::{IncarnationView, LiteReadRequest};
+use crate::proto::message::{BodyCrc, lite, record};
 use crate::store::Boundary;
+use crate::store::lite::{IncarnationView, LiteReadRequest};
 
 pub(crate) struct LiteSearch<'a> {
     pub parent: &'a str,

@@ -1,9 +1,9 @@
 //! The serde deserializer for RocketMQ's JSON, built on `scan`.
 
-use serde::de::{self, value::StrDeserializer, DeserializeOwned, DeserializeSeed, IntoDeserializer, Visitor};
+use serde::de::{self, DeserializeOwned, DeserializeSeed, IntoDeserializer, Visitor, value::StrDeserializer};
 
-use super::scan::{Reader, Scalar, Text};
 use super::JsonError;
+use super::scan::{Reader, Scalar, Text};
 
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, JsonError> {
     let mut reader = Reader::new(text);
@@ -151,11 +151,7 @@ impl<'de> de::Deserializer<'de> for &mut Reader<'de> {
                 let before = self.at;
                 let is_float = self.number().contains(['.', 'e', 'E']);
                 self.at = before;
-                if is_float {
-                    self.float(visitor)
-                } else {
-                    self.integer(visitor)
-                }
+                if is_float { self.float(visitor) } else { self.integer(visitor) }
             }
             _ => match self.scalar()? {
                 Scalar::Bool(value) => visitor.visit_bool(value),

@@ -288,11 +288,7 @@ impl<'a> Parser<'a> {
     }
 
     fn negated(&self, negated: bool, part: Part) -> Result<Part, SqlError> {
-        if negated {
-            self.new_part(part.start, part.depth, Node::Not(part.node.into()))
-        } else {
-            Ok(part)
-        }
+        if negated { self.new_part(part.start, part.depth, Node::Not(part.node.into())) } else { Ok(part) }
     }
 
     fn condition(&self, part: Part) -> Result<Part, SqlError> {

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::fields::{ext_fields, FieldValue};
+use super::fields::{FieldValue, ext_fields};
 use crate::proto::remoting::{ExtSink, FieldError, Text};
 
 ext_fields! {

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use super::fields::{ext_fields, FieldValue};
-use crate::proto::remoting::{request, ExtFields, ExtSink, FieldError, Text, ToExt};
+use super::fields::{FieldValue, ext_fields};
+use crate::proto::remoting::{ExtFields, ExtSink, FieldError, Text, ToExt, request};
 
 /// The fields of every send: SEND_MESSAGE (10), SEND_MESSAGE_V2 (310), SEND_BATCH_MESSAGE (320), SEND_REPLY_MESSAGE
 /// (324) and SEND_REPLY_MESSAGE_V2 (325).

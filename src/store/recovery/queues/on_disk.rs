@@ -4,7 +4,7 @@ use std::io;
 
 use super::{QueueReplay, UNIT};
 use crate::store::consume_queue::search::first_unexpired;
-use crate::store::consume_queue::{EntryBlock, QueueEntry, QueueFiles, CQ_UNIT_SIZE};
+use crate::store::consume_queue::{CQ_UNIT_SIZE, EntryBlock, QueueEntry, QueueFiles};
 
 impl QueueReplay {
     /// The offset of the first entry whose record is at or above `log_min`, or the queue's end if there is none.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::*;
 use crate::env::{Millis, OpenMode};
 use crate::proto::message::encode::blank;
-use crate::proto::message::{encode_record, patch_offsets, NewRecord};
+use crate::proto::message::{NewRecord, encode_record, patch_offsets};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::paths;
 

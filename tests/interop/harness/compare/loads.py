@@ -1,7 +1,5 @@
 """The loads, and one turn of a load against one side's servers."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """A server of any make under the load generator in peers/go: its turns, and the checks of what it has stored."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """How each make starts on loopback, with one copy or three, and what it has stored when it responds."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import re

@@ -3,8 +3,6 @@
 Each peer runs twice: with its defaults, and with an fsync before each response, as metaq does by default.
 """
 
-from __future__ import annotations
-
 import shutil
 import statistics
 from collections.abc import Callable

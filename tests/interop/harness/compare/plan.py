@@ -1,7 +1,5 @@
 """What the command line asks of the comparisons with peers, and the file of their raw figures."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Warming up, taking turns, and printing figures: what all comparisons share."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import statistics
@@ -9,7 +7,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from .. import remoting
 from .loads import Load, Turn
@@ -22,8 +20,6 @@ RISING_FACTOR = 1.05
 # How a server or a check fails.
 ERRORS = (AssertionError, OSError, RuntimeError, remoting.Refused)
 FIGURES = {"rate": "messages/s", "p99_micros": "p99, µs", "cpu_micros": "server CPU, µs"}
-
-T = TypeVar("T")
 
 
 class Contender(Protocol):
@@ -78,7 +74,7 @@ def warm_up_jvms(
     tell(f"warning: the JVMs are not warm after {limit:g} s, so `{name}` understates {side.name}; raise --warmup")
 
 
-def in_turn(sides: Sequence[T], count: int) -> list[T]:
+def in_turn[T](sides: Sequence[T], count: int) -> list[T]:
     """The order in the round with this number. Each round begins with another side."""
     first = count % len(sides)
     return [*sides[first:], *sides[:first]]

@@ -1,7 +1,5 @@
 """The same set-up of both makes, and the loads that it takes."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

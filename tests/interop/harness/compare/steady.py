@@ -4,8 +4,6 @@ Each make runs alone, since idle JVMs would lengthen the others' tails. The prob
 machine's drift.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import statistics

@@ -1,7 +1,5 @@
 """The set-up `writer`: the CPU time of the log writer's thread, which bounds one replica group's rate on many cores."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Callable
 from dataclasses import replace

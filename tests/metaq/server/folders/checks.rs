@@ -5,7 +5,7 @@ use metaq::config::nameserver::NameServerSettings;
 use metaq::proto::remoting::response;
 
 use super::*;
-use crate::support::{eventually, run, serve, Process};
+use crate::support::{Process, eventually, run, serve};
 
 fn query(key: &str, kind: &str) -> Command {
     let mut query = Command::request(request::QUERY_MESSAGE);

@@ -3,9 +3,9 @@
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::symlink;
 
+use metaq::Embedded;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::nameserver::NameServerSettings;
-use metaq::Embedded;
 
 use super::*;
 use crate::support::{bodies, run};

@@ -4,12 +4,12 @@
 use std::fs;
 use std::path::Path;
 
-use metaq::proto::message::record::{iterate, BodyCrc, PROPERTIES_MAX};
+use metaq::proto::message::record::{BodyCrc, PROPERTIES_MAX, iterate};
 use metaq::proto::message::seal;
 use metaq::proto::remoting::response;
 
-use crate::released::{unpack, SETTINGS};
-use crate::support::{run, send_command, set_flags, Server};
+use crate::released::{SETTINGS, unpack};
+use crate::support::{Server, run, send_command, set_flags};
 
 /// Overwrites the log at the first place where it has the bytes `from`.
 fn overwrite(data: &Path, from: &[u8], to: &[u8]) {

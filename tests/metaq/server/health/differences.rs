@@ -1,6 +1,6 @@
 //! What was made on every broker does not reach a later one, and `cluster health` says so.
 
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use serde_json::json;
 
 use super::{json_of, start_broker};
@@ -36,11 +36,13 @@ async fn a_later_broker_is_told_apart_also_among_10_000_groups() {
         assert!(refused.err.contains(&format!("`metaq {kind} create {name} --broker broker-b`")), "{refused:?}");
     }
     done(&cluster, "topic create Orders --type fifo --broker broker-b").await;
-    assert!(cluster
-        .run_async(&["topic", "create", "Orders"])
-        .await
-        .err
-        .contains("hint: `metaq topic update Orders` changes it"));
+    assert!(
+        cluster
+            .run_async(&["topic", "create", "Orders"])
+            .await
+            .err
+            .contains("hint: `metaq topic update Orders` changes it")
+    );
 
     // They sort before the one that differs, and are as a heartbeat would make them.
     let plain: Vec<_> = (0..10_000).map(|n| json!({ "groupName": format!("g{n}") })).collect();

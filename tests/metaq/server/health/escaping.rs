@@ -2,10 +2,10 @@
 
 use metaq::proto::body::ConsumerData;
 use metaq::proto::filter::SubscriptionData;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 
 use super::start_broker;
-use crate::support::{eventually, heartbeat, heartbeat_of, Client, Server};
+use crate::support::{Client, Server, eventually, heartbeat, heartbeat_of};
 
 const HOSTILE: &str = "\x1b[31mRED\x1b]0;title\x07\nFORGED\u{202e}it's`x`$(y)\\";
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::{json_of, start_broker};
-use crate::support::{eventually, messages, pull_command, send_command, Broker, Client, Server};
+use crate::support::{Broker, Client, Server, eventually, messages, pull_command, send_command};
 
 #[tokio::test]
 async fn settings_name_the_address_that_is_listened_on() {

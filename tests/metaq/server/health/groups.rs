@@ -4,12 +4,12 @@ use std::ops::Range;
 use std::path::Path;
 
 use metaq::proto::body::{
-    from_slice, to_vec, SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper,
+    SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper, from_slice, to_vec,
 };
 use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndGetGroupForbidden};
-use metaq::proto::remoting::{request, Command, Language};
+use metaq::proto::remoting::{Command, Language, request};
 
-use crate::support::{eventually, set_flags, update_settings, Broker, Client, Server};
+use crate::support::{Broker, Client, Server, eventually, set_flags, update_settings};
 
 /// No periodic save folds the journal into the file during a test.
 const NO_TICKS: &str = "flushConsumerOffsetInterval=600000";

@@ -6,7 +6,7 @@ use metaq::proto::remoting::response;
 
 use super::{health_says, json_of, start_broker, start_broker_in};
 use crate::store::support::failing_world;
-use crate::support::{create_group, eventually, send_command, set_flags, Client, Server};
+use crate::support::{Client, Server, create_group, eventually, send_command, set_flags};
 
 fn failed() -> (String, Option<i32>) {
     ("FAILED".to_owned(), Some(1))

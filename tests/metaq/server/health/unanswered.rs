@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use metaq::proto::body::{to_vec, ClusterInfo};
-use metaq::proto::remoting::{own_request, request, response, Response};
+use metaq::proto::body::{ClusterInfo, to_vec};
+use metaq::proto::remoting::{Response, own_request, request, response};
 
 use crate::support::{ScriptedServer, Tools};
 

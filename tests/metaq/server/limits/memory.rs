@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use metaq::proto::remoting::requests::PutKvConfig;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use tempfile::TempDir;
 
 use super::start;
-use crate::support::{encoded, eventually_blocking, messages, pull_command, send_command, Peer, Server};
+use crate::support::{Peer, Server, encoded, eventually_blocking, messages, pull_command, send_command};
 
 const MIB: u64 = 1 << 20;
 

@@ -4,12 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::env::real;
-use metaq::proto::body::{to_vec, TopicConfig, TopicConfigList};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{TopicConfig, TopicConfigList, to_vec};
+use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
 
 use super::{broker_port, start};
-use crate::support::{eventually, eventually_blocking, messages, pull_command, send_command, Broker, Peer, Server};
+use crate::support::{Broker, Peer, Server, eventually, eventually_blocking, messages, pull_command, send_command};
 
 const OPEN_FILES: u32 = 128;
 /// Each has one queue.

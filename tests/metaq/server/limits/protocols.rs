@@ -3,7 +3,7 @@
 use tempfile::TempDir;
 
 use super::{broker_port, start};
-use crate::support::{eventually_blocking, Peer};
+use crate::support::{Peer, eventually_blocking};
 
 /// The first bytes of each protocol, and its name in the log.
 const BEGINNINGS: [(&[u8], &str); 5] = [

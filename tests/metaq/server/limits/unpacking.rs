@@ -11,9 +11,9 @@ use futures::FutureExt;
 use metaq::client::{Action, ConsumeFrom, NextPull, OrderlyAction, Received, UnpackError};
 use metaq::env::Millis;
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{request, Command, Text};
+use metaq::proto::remoting::{Command, Text, request};
 
-use crate::support::{eventually, run_command_async, under_ulimit, Cluster, Ended, Tools, LIMIT};
+use crate::support::{Cluster, Ended, LIMIT, Tools, eventually, run_command_async, under_ulimit};
 
 /// Two do not fit one batch of 64 MiB, and seven not the 256 MiB of a consumer or a query.
 const BODY_BYTES: usize = 40 << 20;

@@ -1,12 +1,12 @@
 //! Attributes of topics and properties of messages are served, or refused by name.
 
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 
 use super::{ask_json, batch, store_topic};
 use crate::support::{
-    bodies, create_group, create_topic, eventually, send_command, serve, set_flags, Broker, Cluster, Server,
-    SMALL_INDEX,
+    Broker, Cluster, SMALL_INDEX, Server, bodies, create_group, create_topic, eventually, send_command, serve,
+    set_flags,
 };
 
 #[tokio::test]

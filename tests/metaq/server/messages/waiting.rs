@@ -1,17 +1,17 @@
 //! Messages that are stored later than they were accepted, or kept longer than `fileReservedTime`.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use metaq::env::{real, Clock, Env, Millis};
-use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::env::{Clock, Env, Millis, real};
 use metaq::proto::QueueOffset;
+use metaq::proto::message::ids::parse_offset_message_id;
+use metaq::proto::remoting::{Command, own_request, request};
 
 use crate::support::{
-    bodies, create_group, create_topic, eventually, messages, pull_command, send_command, Broker, Client, Message,
+    Broker, Client, Message, bodies, create_group, create_topic, eventually, messages, pull_command, send_command,
 };
 
 const SEGMENT: u64 = 65_536;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use metaq::env::real;
 use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::message::{parse, BodyCrc, Parsed};
-use metaq::proto::remoting::{own_request, request, Command};
+use metaq::proto::message::{BodyCrc, Parsed, parse};
+use metaq::proto::remoting::{Command, own_request, request};
 use tempfile::TempDir;
 
 use super::update;
-use crate::support::{eventually, run, serve, set_flags, text, Broker, Client, Cluster, Process, SMALL_FILES};
+use crate::support::{Broker, Client, Cluster, Process, SMALL_FILES, eventually, run, serve, set_flags, text};
 
 #[tokio::test]
 async fn a_host_name_is_advertised_as_written() {

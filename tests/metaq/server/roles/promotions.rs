@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use metaq::proto::remoting::requests::Standing;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use tempfile::TempDir;
 
 use super::update;
-use crate::support::{eventually, free_address, run, send_command, serve, text, Client, Cluster, Process, Server};
+use crate::support::{Client, Cluster, Process, Server, eventually, free_address, run, send_command, serve, text};
 
 /// Writes a settings file that the server cannot replace, even as root: a folder has the name of its temporary file.
 fn unwritable(path: &Path, content: &str) {

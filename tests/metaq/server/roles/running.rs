@@ -1,9 +1,9 @@
 //! Settings that a request changes while the broker runs.
 
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::update;
-use crate::support::{send_command, Broker, Cluster};
+use crate::support::{Broker, Cluster, send_command};
 
 #[tokio::test]
 async fn the_list_of_nameservers_changes_at_run_time() {

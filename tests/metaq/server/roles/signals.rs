@@ -4,7 +4,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::support::{ignoring, serve, Process, Server};
+use crate::support::{Process, Server, ignoring, serve};
 
 /// The three servers, each with a folder of its own.
 fn servers(directory: &TempDir) -> [(&str, Command); 3] {

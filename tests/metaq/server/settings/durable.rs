@@ -7,7 +7,7 @@ use metaq::store::{FlushMode, StoreOptions};
 use tempfile::TempDir;
 
 use super::{printed, value};
-use crate::support::{metaq, Server, ANY};
+use crate::support::{ANY, Server, metaq};
 
 #[test]
 fn only_a_temporary_broker_or_a_written_setting_skips_the_fsync() {

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use metaq::config::broker::{BrokerSettings, ExtraConfig};
 use metaq::config::nameserver::NameServerSettings;
 use metaq::config::properties;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
 
 use super::{assert_refused, printed, value};
 use crate::support::{
-    metaq, put, run, send_command, set_flags, text, update_settings, Broker, Client, Ended, Process, Server, ANY,
-    ANY_DISK_SPACE_VARIABLE,
+    ANY, ANY_DISK_SPACE_VARIABLE, Broker, Client, Ended, Process, Server, metaq, put, run, send_command, set_flags,
+    text, update_settings,
 };
 
 const EXTREMES: [&str; 5] = ["-1", "0", "1", "4294967295", "9223372036854775807"];

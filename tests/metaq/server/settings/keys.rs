@@ -8,7 +8,7 @@ use metaq::env::real;
 use tempfile::TempDir;
 
 use super::{assert_refused, printed, value};
-use crate::support::{free_port, metaq, put, run_command, serve, text, Process, Server, ANY};
+use crate::support::{ANY, Process, Server, free_port, metaq, put, run_command, serve, text};
 
 const BROKER: &str = include_str!("../../../vectors/settings/apache-broker.properties");
 const NAMESRV: &str = include_str!("../../../vectors/settings/apache-namesrv.properties");

@@ -9,7 +9,7 @@ use metaq::proto::remoting::{self, request};
 use tempfile::TempDir;
 
 use super::value;
-use crate::support::{self, bodies, eventually, free_address, metaq, put, run_command, text, Process, Server, ANY};
+use crate::support::{self, ANY, Process, Server, bodies, eventually, free_address, metaq, put, run_command, text};
 
 /// The keys of Apache's `conf/broker.conf`, `2m-noslave` and `2m-2s-sync`.
 fn sample(name: &str, id: u64, role: &str) -> String {

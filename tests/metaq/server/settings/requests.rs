@@ -5,12 +5,12 @@ use metaq::actors::settings_file::SettingsFile;
 use metaq::config::nameserver::NameServerSettings;
 use metaq::config::properties::BYTES_MAX;
 use metaq::env::real;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
 
 use super::keys::UNSERVED;
 use super::value;
-use crate::support::{metaq, run_command, text, Broker, Client, Process, ANY};
+use crate::support::{ANY, Broker, Client, Process, metaq, run_command, text};
 
 async fn assert_answer(client: &Client, request: i32, body: &str, code: i32, says: &str) {
     let answer = client.ask(Command::request(request).with_body(body)).await;

@@ -1,9 +1,9 @@
 //! `metaq cluster import`.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::{start_broker, start_site};
-use crate::support::{put, Server};
+use crate::support::{Server, put};
 
 fn import(site: &Server, kind: &str, entries: &Value) -> String {
     format!("cluster import {kind} {}", put(site.directory(), "import.json", entries.to_string().as_bytes()))

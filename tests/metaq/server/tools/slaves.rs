@@ -1,10 +1,10 @@
 //! Commands while a master is gone.
 
-use metaq::proto::body::{to_vec, BrokerData, ClusterInfo};
+use metaq::proto::body::{BrokerData, ClusterInfo, to_vec};
 use metaq::proto::remoting::Response;
 
 use super::{kill, start_broker, start_site};
-use crate::support::{free_address, ScriptedServer};
+use crate::support::{ScriptedServer, free_address};
 
 #[test]
 #[ignore = "long tier"]

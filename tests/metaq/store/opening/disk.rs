@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Weak};
 
-use futures::future::{ready, FutureExt};
+use futures::future::{FutureExt, ready};
 use metaq::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 
 use crate::mem_disk::MemDisk;

@@ -6,7 +6,7 @@ use metaq::env::{Disk, Millis};
 use metaq::store::OpenError;
 
 use super::disk::Call::{self, Fsync, List, Lock, MakeDir, Open, Remove, SetLen, SyncDir, Write};
-use super::folder::{queue_file, segment, send, Folder, SEGMENT};
+use super::folder::{Folder, SEGMENT, queue_file, segment, send};
 use super::support::START;
 use crate::mem_disk::now;
 

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicI64;
 use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
 
 use metaq::env::{Disk, Env};
 use metaq::store::checkpoint::Checkpoint;
 use metaq::store::snapshot::{self, Kind};
-use metaq::store::{open, FlushMode, OpenError, Opened, StoreOptions};
+use metaq::store::{FlushMode, OpenError, Opened, StoreOptions, open};
 
 use super::disk::{Call, Watch, WatchedDisk};
-use super::support::{Running, TestClock, QUEUE_FILE, START};
-use crate::mem_disk::{now, MemDisk};
+use super::support::{QUEUE_FILE, Running, START, TestClock};
+use crate::mem_disk::{MemDisk, now};
 
 /// A segment holds seven records of [`send`].
 pub const SEGMENT: u64 = 1024;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use metaq::env::{BoxFuture, Clock, Millis};
 
-use super::folder::{segment, send, Folder};
-use super::support::{message, Running, START};
+use super::folder::{Folder, segment, send};
+use super::support::{Running, START, message};
 use crate::mem_disk::now;
 
 fn send_with_key(running: &mut Running, key: &str) {

@@ -4,7 +4,7 @@ use metaq::env::Millis;
 use metaq::store::Repair;
 
 use super::disk::Call::{Fsync, SyncDir, Write};
-use super::folder::{segment, send, Folder, RECORD, SEGMENT};
+use super::folder::{Folder, RECORD, SEGMENT, segment, send};
 use super::support::START;
 use crate::mem_disk::now;
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use metaq::store::snapshot::{self, Kind};
-use metaq::store::{Repair, CQ_UNIT_SIZE};
+use metaq::store::{CQ_UNIT_SIZE, Repair};
 use serde::{Deserialize, Serialize};
 
 use super::disk::Call::{Remove, SyncDir};
-use super::folder::{queue_file, save_table, segment, send, Folder, RECORD, SEGMENT};
+use super::folder::{Folder, RECORD, SEGMENT, queue_file, save_table, segment, send};
 use crate::mem_disk::now;
 
 const ENTRY: u64 = CQ_UNIT_SIZE as u64;

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 
 use metaq::store::{FlushMode, OpenError};
 
-use super::folder::{queue_file, segment, Folder, SEGMENT};
+use super::folder::{Folder, SEGMENT, queue_file, segment};
 use super::support::World;
 
 const FIRST: &str = "00000000000000000000";

@@ -169,11 +169,7 @@ impl Stage {
 
     fn has_bytes(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
-        if self.plan.is_sync_flush() {
-            record.is_on_device(&disk)
-        } else {
-            record.is_cached(&disk)
-        }
+        if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) }
     }
 
     fn has_expired(&self, node: NodeId, record: &Record) -> bool {

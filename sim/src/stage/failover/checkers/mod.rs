@@ -20,9 +20,9 @@ use metaq::proto::controller::Group;
 
 use self::copies::Copies;
 use self::voters::Voters;
+use super::LOOK_EVERY;
 use super::steps;
 use super::terms::Terms;
-use super::LOOK_EVERY;
 use crate::checkers::Violation;
 use crate::exemptions::Losses;
 use crate::history::{Event, Message};

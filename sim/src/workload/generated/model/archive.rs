@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
 
-use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::record::{BodyCrc, iterate};
 
-use super::{exactly, Call, Fact, Hold, Model, Name, Place, Reading, Table};
+use super::{Call, Fact, Hold, Model, Name, Place, Reading, Table, exactly};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::payload::message_of;

@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::{Call, Model, Name, Outcome, DEFAULT_RETRIES};
+use super::{Call, DEFAULT_RETRIES, Model, Name, Outcome};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::world::{NodeId, Verdict};
@@ -141,7 +141,7 @@ impl Model {
     }
 
     /// The calls that have written a fact or may have, with their values.
-    pub fn writers(&self, fact: &Fact) -> impl Iterator<Item = (&Call, &Values)> {
+    pub fn writers<'a>(&'a self, fact: &Fact) -> impl Iterator<Item = (&'a Call, &'a Values)> + use<'a> {
         self.writes(fact).map(|(call, write)| (call, &write.values))
     }
 
@@ -207,7 +207,7 @@ impl Model {
         self.writes(fact).any(|(call, write)| after < call.requested_at && binds(call, write.hold, read))
     }
 
-    fn writes(&self, fact: &Fact) -> impl Iterator<Item = (&Call, &Write)> {
+    fn writes<'a>(&'a self, fact: &Fact) -> impl Iterator<Item = (&'a Call, &'a Write)> + use<'a> {
         let all = self.facts.get(fact).into_iter().flatten().map(|write| (&self.calls[write.call], write));
         let was_deleted = match *fact {
             Fact::Queues(topic) | Fact::RefusesSends(topic) | Fact::RefusesReads(topic) => {

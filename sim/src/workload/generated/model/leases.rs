@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{exactly, Call, Fact, Model, Name, Outcome, Place, ABSENT};
+use super::{ABSENT, Call, Fact, Model, Name, Outcome, Place, exactly};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::manual::LOCKS_WITHHELD;

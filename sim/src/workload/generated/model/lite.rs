@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{exactly, Call, Delivery, Fact, Model, Name, Outcome, KEPT};
+use super::{Call, Delivery, Fact, KEPT, Model, Name, Outcome, exactly};
 use crate::checkers::Violation;
 use crate::world::Verdict;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use metaq::proto::message::system::{TIMER_TOPIC, TRANS_OP_HALF_TOPIC};
 
-use super::{exactly, Call, Delivery, Fact, Hold, Model, Name, Outcome};
+use super::{Call, Delivery, Fact, Hold, Model, Name, Outcome, exactly};
 use crate::exemptions::{Loss, Losses};
 use crate::history::Message;
 use crate::stage::kept::POP_JOURNAL;

@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::{exactly, Call, Fact, Model, Name, Outcome};
+use super::{Call, Fact, Model, Name, Outcome, exactly};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::world::Verdict;

@@ -43,14 +43,14 @@ pub(super) use self::attempts::Source;
 pub(super) use self::changes::Change;
 pub(crate) use self::changes::RECORDED;
 use self::facts::Write;
-pub(crate) use self::facts::{exactly, Fact, Hold, Values, ABSENT, ANY, PRESENT};
+pub(crate) use self::facts::{ABSENT, ANY, Fact, Hold, PRESENT, Values, exactly};
 pub(crate) use self::facts::{FACTS, VALID};
-pub(crate) use self::leases::{Delivery, DEFAULT_RETRIES};
+pub(crate) use self::leases::{DEFAULT_RETRIES, Delivery};
 pub(crate) use self::leases::{LEASES, LOCKS};
 pub(crate) use self::lite::{CHOSEN, IN_TURN};
-pub(super) use self::messages::{tag_of, Kind, Pulled};
-pub(crate) use self::messages::{Place, Sent, KEPT, SHOWN, TOLD};
-pub(crate) use self::reading::{items, Reading, Server, Table, UNCHANGED};
+pub(crate) use self::messages::{KEPT, Place, SHOWN, Sent, TOLD};
+pub(super) use self::messages::{Kind, Pulled, tag_of};
+pub(crate) use self::reading::{Reading, Server, Table, UNCHANGED, items};
 pub(crate) use self::replica_groups::Edit;
 pub(crate) use self::starts::BEGUN;
 use crate::exemptions::Losses;
@@ -121,11 +121,7 @@ impl Call {
     /// The earliest time whose state the response may show. It is zero if a slave, which may lag behind, may have
     /// served the request.
     pub fn shows_from(&self) -> Duration {
-        if self.master.is_some() {
-            self.requested_at
-        } else {
-            Duration::ZERO
-        }
+        if self.master.is_some() { self.requested_at } else { Duration::ZERO }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Tests the model's rules for snapshots of a server's state. Each rule gets a history that it must reject, and the
 //! nearest one that it must allow.
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use super::archive::{Record, Records, RESTORED, SAME};
+use super::archive::{RESTORED, Record, Records, SAME};
 use super::rights::{Entry, User};
 use super::*;
 use crate::world::{NodeId, Verdict};

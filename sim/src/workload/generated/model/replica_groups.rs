@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{exactly, Call, Fact, Hold, Model, Outcome, ABSENT, ANY, PRESENT};
+use super::{ABSENT, ANY, Call, Fact, Hold, Model, Outcome, PRESENT, exactly};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Edit {

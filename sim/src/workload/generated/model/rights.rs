@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use super::{exactly, items, Call, Fact, Hold, Model, FACTS};
+use super::{Call, FACTS, Fact, Hold, Model, exactly, items};
 use crate::checkers::Violation;
 use crate::world::Verdict;
 
@@ -39,11 +39,7 @@ pub(crate) struct User {
 
 impl Entry {
     pub fn policy_type(&self) -> &'static str {
-        if self.is_custom {
-            "Custom"
-        } else {
-            "Default"
-        }
+        if self.is_custom { "Custom" } else { "Default" }
     }
 
     pub fn to_policy(&self) -> Value {

@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use metaq::proto::body::permission::{READ, WRITE};
 use serde_json::Value;
 
+use super::super::QUEUES;
 use super::super::client::TENANT;
 use super::super::rows::members::{LOCKERS, MEMBERS};
-use super::super::rows::servers::{setting_value, ENTRY, SETTING};
-use super::super::rows::{lite, POPPERS};
-use super::super::QUEUES;
+use super::super::rows::servers::{ENTRY, SETTING, setting_value};
+use super::super::rows::{POPPERS, lite};
 use super::leases::LOCK_TRUST;
 use super::reading::Row;
-use super::{exactly, items, rights, Call, Fact, Model, Name, Outcome, Reading, Server, Table, ABSENT, LOCKS};
+use super::{ABSENT, Call, Fact, LOCKS, Model, Name, Outcome, Reading, Server, Table, exactly, items, rights};
 use crate::checkers::Violation;
 use crate::world::Verdict;
 

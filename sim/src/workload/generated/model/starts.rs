@@ -1,7 +1,7 @@
 //! The model's rule for where a new consumer group starts: it must get everything sent after its first heartbeat that
 //! subscribes to the topic.
 
-use super::{Call, Fact, Model, Name, Outcome, ABSENT};
+use super::{ABSENT, Call, Fact, Model, Name, Outcome};
 use crate::checkers::Violation;
 use crate::world::Verdict;
 

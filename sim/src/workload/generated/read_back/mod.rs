@@ -6,14 +6,14 @@ mod recorder;
 
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, TopicStatsTable};
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::body::{ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, TopicStatsTable, from_slice};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde::de::DeserializeOwned;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-pub(crate) use self::modelled::{master_process, Modelled};
+pub(crate) use self::modelled::{Modelled, master_process};
 pub(crate) use self::recorder::Recorder;
-use super::model::{items, Reading, Server, Table};
+use super::model::{Reading, Server, Table, items};
 use super::rows::members::MEMBERS;
 use super::rows::servers::NAMESPACE;
 use crate::client::Remote;

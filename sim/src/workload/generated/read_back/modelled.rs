@@ -7,11 +7,11 @@ use std::ops::Range;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 use metaq::actors::failover::Phase as MemberPhase;
 
-use super::super::model::{Call, Fact, Model, Reading, Server};
 use super::super::IN_TIME;
+use super::super::model::{Call, Fact, Model, Reading, Server};
 use super::read_back;
 use crate::checkers::Violation;
 use crate::client::Remote;

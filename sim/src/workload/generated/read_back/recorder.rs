@@ -4,8 +4,8 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
-use super::super::model::{Call, Model, Outcome, NEVER};
-use super::{master_process, Modelled};
+use super::super::model::{Call, Model, NEVER, Outcome};
+use super::{Modelled, master_process};
 use crate::plan::Phase;
 use crate::stage::Stage;
 

@@ -3,14 +3,14 @@
 use metaq::proto::body::permission::{READ, WRITE};
 use serde_json::Value;
 
-use super::super::client::{Client, Stop, Taken, TENANT};
+use super::super::client::{Client, Stop, TENANT, Taken};
 use super::super::intent::Intent;
-use super::super::model::{exactly, Call, Fact, Hold, Kind, Name, Outcome, Place, ABSENT, ANY, FACTS, KEPT, TOLD};
+use super::super::model::{ABSENT, ANY, Call, FACTS, Fact, Hold, KEPT, Kind, Name, Outcome, Place, TOLD, exactly};
 use super::super::{HEALTH_IS_TRUE, QUEUES};
 use super::reading::{self, saw_lookup};
-use super::sending::{self, key_of, DEAD_LETTERS};
-use super::servers::{may_have_lost_files, setting_value, SETTING, SETTING_BASE};
-use super::{groups, offsets, topics, GROUPS, POPPERS, PULLERS};
+use super::sending::{self, DEAD_LETTERS, key_of};
+use super::servers::{SETTING, SETTING_BASE, may_have_lost_files, setting_value};
+use super::{GROUPS, POPPERS, PULLERS, groups, offsets, topics};
 use crate::checkers::Violation;
 use crate::history::Message;
 use crate::kit::calls;

@@ -1,14 +1,14 @@
 //! The steps that create, change, delete and read consumer groups.
 
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig, SubscriptionGroupWrapper};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::{SubscriptionGroupConfig, SubscriptionGroupWrapper, to_vec};
+use metaq::proto::remoting::{Command, request};
 use serde_json::json;
 
 use super::super::client::{Client, Taken};
 use super::super::intent::Intent;
-use super::super::model::{exactly, Call, Fact, Name, ABSENT, ANY};
+use super::super::model::{ABSENT, ANY, Call, Fact, Name, exactly};
 use super::super::{QUEUES, TOPICS};
-use super::{body, json, GROUPS, POPPERS, PULLERS};
+use super::{GROUPS, POPPERS, PULLERS, body, json};
 use crate::client::requests;
 use crate::world::Verdict;
 

@@ -9,8 +9,8 @@ use futures::future::ready;
 use metaq::client::{self, Action, ConsumeFrom, Durability, OrderlyAction, PushConsumer, Received};
 
 use super::super::client::{Client, Taken};
-use super::super::model::{exactly, tag_of, Call, Fact, Kind, Name, Outcome, Place, Sent, NEVER};
-use super::super::{Run, POLL_INTERVAL, QUEUES, TOPICS};
+use super::super::model::{Call, Fact, Kind, NEVER, Name, Outcome, Place, Sent, exactly, tag_of};
+use super::super::{POLL_INTERVAL, QUEUES, Run, TOPICS};
 use super::sending::{key_of, needs_any_broker};
 use super::topics;
 use crate::history::Message;

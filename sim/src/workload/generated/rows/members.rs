@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use metaq::proto::body::{ConsumerConnection, LockBatchResponseBody};
 use metaq::proto::grpc::{NotifyClientTerminationRequest, Resource};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{exactly, Fact, Hold, Name, Outcome, ABSENT, FACTS};
+use super::super::model::{ABSENT, FACTS, Fact, Hold, Name, Outcome, exactly};
 use super::{body, json};
 use crate::checkers::Violation;
 use crate::client::requests;

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use metaq::proto::body::{ConsumerOffsetSerializeWrapper, ResetOffsetBody};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{Command, request, response};
 
+use super::super::QUEUES;
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, FACTS, NEVER, PRESENT, VALID};
-use super::super::QUEUES;
+use super::super::model::{ABSENT, ANY, Call, FACTS, Fact, Hold, NEVER, Name, PRESENT, VALID, exactly};
 use super::members::MEMBERS;
 use super::reading::{pull_with, somewhere};
-use super::{body, number, GROUPS, PULLERS};
+use super::{GROUPS, PULLERS, body, number};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pull};
 
@@ -130,7 +130,7 @@ pub async fn reset(c: &mut Client) -> Taken {
             None => c.model(|model| model.saw_end(&call, topic, queue, offset as u64))?,
             Some(target) if target == offset as u64 => {}
             Some(target) => {
-                return Err(Violation::new(FACTS, format!("a reset to {target} has gone to {offset}")).into())
+                return Err(Violation::new(FACTS, format!("a reset to {target} has gone to {offset}")).into());
             }
         }
     }

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use metaq::proto::grpc::{code, ReceiveMessageRequest};
-use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::grpc::{ReceiveMessageRequest, code};
+use metaq::proto::message::record::{BodyCrc, iterate};
+use metaq::proto::remoting::{Command, request, response};
 use serde_json::json;
 
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{Delivery, Fact, Name, Outcome, Place, Source, ABSENT};
-use super::reading::records;
+use super::super::model::{ABSENT, Delivery, Fact, Name, Outcome, Place, Source};
 use super::POPPERS;
+use super::reading::records;
 use crate::client::requests::{self, Pop};
 use crate::client::sdk::Sdk;
 use crate::kit::calls;

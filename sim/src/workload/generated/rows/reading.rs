@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use metaq::proto::body::TopicStatsTable;
 use metaq::proto::message::properties::{self, TAGS};
-use metaq::proto::message::record::{iterate, BodyCrc, RecordView};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::message::record::{BodyCrc, RecordView, iterate};
+use metaq::proto::remoting::{Command, request, response};
 
+use super::super::QUEUES;
 use super::super::client::{Client, Stop, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{tag_of, Call, Kind, Name, Place, Pulled, KEPT, SHOWN};
-use super::super::QUEUES;
+use super::super::model::{Call, KEPT, Kind, Name, Place, Pulled, SHOWN, tag_of};
 use super::sending::{self, key_of};
 use super::{body, number};
 use crate::checkers::Violation;

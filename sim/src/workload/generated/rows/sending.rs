@@ -11,8 +11,8 @@ use metaq::proto::message::{batch, ids};
 
 use super::super::client::{Client, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{exactly, tag_of, Call, Fact, Hold, Kind, Name, Outcome, Place, Sent, ABSENT};
-use super::{number, topics, PULLERS};
+use super::super::model::{ABSENT, Call, Fact, Hold, Kind, Name, Outcome, Place, Sent, exactly, tag_of};
+use super::{PULLERS, number, topics};
 use crate::client::requests::{self, SendMessage};
 use crate::client::sdk::Sdk;
 use crate::history::Message;
@@ -161,11 +161,7 @@ fn acknowledged(c: &Client, call: &Call, number: Message, (position, offset, han
 pub fn needs_any_broker(c: &Client) -> Intent {
     let all = c.run.brokers().map(|broker| Name { broker, ..c.topic });
     let intent = all.fold(Intent::new(), Intent::needs_writable);
-    if c.run.stage.members.len() == 1 {
-        intent
-    } else {
-        intent.lenient()
-    }
+    if c.run.stage.members.len() == 1 { intent } else { intent.lenient() }
 }
 
 pub async fn send_grpc(c: &mut Client) -> Taken {

@@ -1,12 +1,12 @@
 //! The steps for broker settings, rights, a NameServer's key-value entries, and read-only admin requests.
 
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{Command, own_request, request, response};
 use serde_json::json;
 
-use super::super::client::{Client, Taken, TENANT};
+use super::super::client::{Client, TENANT, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{Fact, ABSENT, RECORDED};
-use super::{body, number, PULLERS};
+use super::super::model::{ABSENT, Fact, RECORDED};
+use super::{PULLERS, body, number};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::kit::{changes, users};

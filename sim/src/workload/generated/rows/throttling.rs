@@ -4,7 +4,7 @@ use metaq::proto::remoting::response;
 
 use super::super::client::{Client, Taken};
 use super::super::intent::Intent;
-use super::super::model::{Fact, ABSENT};
+use super::super::model::{ABSENT, Fact};
 use super::reading::{records, somewhere};
 use crate::client::requests::{self, Pull};
 

@@ -1,14 +1,14 @@
 //! The steps that create, change, delete and look up topics.
 
 use metaq::proto::body::permission::{READ, WRITE};
-use metaq::proto::body::{to_vec, TopicConfig, TopicConfigSerializeWrapper, TopicRouteData};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::body::{TopicConfig, TopicConfigSerializeWrapper, TopicRouteData, to_vec};
+use metaq::proto::remoting::{Command, request, response};
 
+use super::super::QUEUES;
 use super::super::client::{Client, Stop, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{exactly, Call, Fact, Hold, Name, ABSENT, ANY, PRESENT};
-use super::super::QUEUES;
-use super::{body, POPPERS, PULLERS};
+use super::super::model::{ABSENT, ANY, Call, Fact, Hold, Name, PRESENT, exactly};
+use super::{POPPERS, PULLERS, body};
 use crate::client::requests;
 use crate::kit::calls;
 use crate::plan::broker_name;

@@ -2,24 +2,24 @@
 
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde::de::DeserializeOwned;
 
 use crate::access::Table;
 use crate::actors::broker::slave_sync::users;
 use crate::actors::state::Node;
 use crate::broker::locks::SavedLocks;
-use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::table_copy::{StillMaster, TableChangeRequest, TableChanges, TableMarks, HOLD_MS};
+use crate::broker::log_progress::{LogProgress, take_transactions};
+use crate::broker::table_copy::{HOLD_MS, StillMaster, TableChangeRequest, TableChanges, TableMarks};
 use crate::env::Millis;
 use crate::net::ConnectionHandle;
+use crate::proto::PhysicalOffset;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
-use crate::proto::body::{from_slice, to_vec, DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper};
-use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
-use crate::proto::remoting::{own_request, request, response, Command};
-use crate::proto::PhysicalOffset;
+use crate::proto::body::{DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper, from_slice, to_vec};
+use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
+use crate::proto::remoting::{Command, own_request, request, response};
 
 /// The timeout of every request to the master. It allows for the hold time of a long poll.
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS + 5_000);

@@ -11,28 +11,28 @@ mod standby;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{select, Either};
+use futures::future::{Either, select};
 
 use self::fetch::{Fetch, Fetched, Refusal};
 use super::history::MasterConnection;
-use super::{users, MetadataSyncArguments, RELEASE_POLL_INTERVAL};
+use super::{MetadataSyncArguments, RELEASE_POLL_INTERVAL, users};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::ha::SettingsCopy;
 use crate::actors::security::Upstream;
 use crate::actors::state::lock;
-use crate::broker::log_progress::{HeldProgress, LogProgress};
-use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
-use crate::broker::table_copy::TableChangeRequest;
 use crate::broker::Effect;
-use crate::env::{pause_point, spawn, Canary, Changes, Millis};
+use crate::broker::log_progress::{HeldProgress, LogProgress};
+use crate::broker::metadata_sync::{PROGRESS_EVERY_MS, rest_ms};
+use crate::broker::table_copy::TableChangeRequest;
+use crate::env::{Canary, Changes, Millis, pause_point, spawn};
 use crate::ha::standby::held_offsets::FetchedOffsets;
-use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
+use crate::proto::body::DeletedTopics;
 use crate::store::Trouble;
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);

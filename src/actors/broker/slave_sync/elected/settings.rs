@@ -3,11 +3,11 @@
 
 use std::sync::atomic::Ordering;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 
 use crate::actors::failover::Failover;
 use crate::actors::ha::{HaState, SettingsCopy};
-use crate::actors::state::{lock, Node, SettingsError, Tables};
+use crate::actors::state::{Node, SettingsError, Tables, lock};
 use crate::broker::table_copy::TableChanges;
 use crate::config::{promises, properties, retirement};
 use crate::env::Canary;

@@ -9,8 +9,8 @@ use futures::future::select;
 
 use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::broker::table_copy::{Commits, StillMaster, TableChangeRequest, TableChanges};
 use crate::broker::BrokerError;
+use crate::broker::table_copy::{Commits, StillMaster, TableChangeRequest, TableChanges};
 
 /// How often a slave's long poll checks for changes that send no notification, and for a closed connection.
 const POLL_INTERVAL_MS: u64 = 500;

@@ -76,8 +76,8 @@ mod tests {
     use super::*;
     use crate::actors::failover::GroupSettings;
     use crate::config::broker::{BrokerSettings, InEffect};
-    use crate::env::{real, Env, Millis, Published};
-    use crate::proto::message::{encode_record, patch_offsets, NewRecord};
+    use crate::env::{Env, Millis, Published, real};
+    use crate::proto::message::{NewRecord, encode_record, patch_offsets};
     use crate::proto::{PhysicalOffset, QueueOffset};
     use crate::store::{FlushMode, Opened, StoreOptions};
 

@@ -7,23 +7,23 @@
 pub(super) mod poll;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ractor::ActorRef;
 
-use self::poll::{poll, Copied};
+use self::poll::{Copied, poll};
 use super::history::MasterConnection;
-use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_POLL_INTERVAL};
+use super::{MetadataSyncArguments, MetadataSyncMessage, RELEASE_POLL_INTERVAL, users};
 use crate::actors::broker::timed::ApacheProgress;
-use crate::broker::log_progress::{HeldProgress, LogProgress};
-use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, GROUP_EVERY_MS, RETRY_MS};
-use crate::broker::offsets::Teller;
 use crate::broker::Effect;
-use crate::env::{spawn, Canary};
-use crate::proto::body::DeletedTopics;
+use crate::broker::log_progress::{HeldProgress, LogProgress};
+use crate::broker::metadata_sync::{ASK_EVERY_MS, GROUP_EVERY_MS, Marks, RETRY_MS, rest_ms};
+use crate::broker::offsets::Teller;
+use crate::env::{Canary, spawn};
 use crate::proto::PhysicalOffset;
+use crate::proto::body::DeletedTopics;
 use crate::store::Trouble;
 
 /// The timeout for connecting to the master.

@@ -5,22 +5,22 @@ use std::time::Duration;
 use crate::actors::broker::slave_sync::history::MasterConnection;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
-use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS, REWINDS};
+use crate::broker::log_progress::{LogProgress, take_transactions};
+use crate::broker::metadata_sync::{HAS_MODES, HOLD_MS, Marks, REWINDS, Tables};
 use crate::env::pause_point;
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
+use crate::proto::PhysicalOffset;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
-    TopicConfigSerializeWrapper,
+    ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable, TopicConfigSerializeWrapper, from_slice,
+    to_vec,
 };
-use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
+use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
 use crate::proto::remoting::requests::{MetadataMarks, Standing};
-use crate::proto::remoting::{own_request, request, response, Command};
-use crate::proto::PhysicalOffset;
+use crate::proto::remoting::{Command, own_request, request, response};
 
 /// The timeout of the long poll for changes. `TABLE_LIMIT` is that of a request for a table.
 const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 
 use super::lost_attempts::LostAttempts;
-use super::{is_failure, Source};
+use super::{Source, is_failure};
 use crate::env::Millis;
 use crate::proto::grpc::Status;
 

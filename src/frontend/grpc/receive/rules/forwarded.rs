@@ -3,8 +3,8 @@
 use super::no_message;
 use crate::frontend::grpc::places::ConsumeKind;
 use crate::frontend::grpc::status::of_response;
-use crate::proto::grpc::{code, Status};
-use crate::proto::remoting::{self, response, Reason};
+use crate::proto::grpc::{Status, code};
+use crate::proto::remoting::{self, Reason, response};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Event {

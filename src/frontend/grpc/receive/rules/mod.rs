@@ -20,7 +20,7 @@ pub(super) mod sources;
 #[cfg(test)]
 mod tests;
 
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::{Status, code};
 
 /// Where a receive takes messages from: one group's position in a topic, at the master of one broker name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,10 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use crate::broker::pop::{Hide, Holder, BATCH_MAX};
+use crate::broker::pop::{BATCH_MAX, Hide, Holder};
 use crate::frontend::grpc::status::invisible_ms;
 use crate::proto::filter::ExpressionType;
-use crate::proto::grpc::{code, inbound, ReceiveMessageRequest, Status, Time};
+use crate::proto::grpc::{ReceiveMessageRequest, Status, Time, code, inbound};
 
 /// The longest poll time, and the default.
 pub(crate) const POLL_MS_MAX: i64 = 20_000;

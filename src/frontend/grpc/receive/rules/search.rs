@@ -7,11 +7,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::sources::{Sources, RETRY_AFTER};
-use super::{is_failure, no_message, Source};
+use super::sources::{RETRY_AFTER, Sources};
+use super::{Source, is_failure, no_message};
 use crate::env::Millis;
 use crate::frontend::grpc::places::{ConsumeKind, Place};
-use crate::proto::grpc::{code, Status};
+use crate::proto::grpc::{Status, code};
 
 /// A source, and where its master is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::request::POLL_MS_MAX;
 use super::Source;
+use super::request::POLL_MS_MAX;
 use crate::frontend::grpc::places::ConsumeKind;
-use crate::proto::remoting::{response, Command};
+use crate::proto::remoting::{Command, response};
 
 /// How soon a master that has failed is asked again, and how often a waiting receive rechecks the route.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -48,11 +48,7 @@ pub(crate) enum Notification {
 
 impl Notification {
     pub(crate) fn of(has_messages: bool) -> Notification {
-        if has_messages {
-            Notification::Messages
-        } else {
-            Notification::Nothing
-        }
+        if has_messages { Notification::Messages } else { Notification::Nothing }
     }
 
     /// Reads another master's response to NOTIFICATION.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::handling::Handling;
 use crate::broker::BrokerError;
 use crate::frontend::remoting::responses::refusal;
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::{Response, response};
 
 /// What the connection and the member look like at a request, or at the start of a round.
 #[derive(Clone, Copy, Debug, Default)]

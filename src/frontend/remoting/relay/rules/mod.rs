@@ -15,7 +15,7 @@ use std::time::Duration;
 use self::handling::{Handling, Kind, Master};
 use self::messages::{BrokerState, ChangeCommand, ClientState, Command, Diversion, Facts, LinkState, Refusal, Verdict};
 use crate::frontend::remoting::owed::Owed;
-use crate::proto::remoting::{own_request, request, version, Head, RawFrame};
+use crate::proto::remoting::{Head, RawFrame, own_request, request, version};
 
 /// The field of RELAY_OPEN that holds the client's `ip:port`.
 pub(super) const CLIENT_ADDRESS: &str = "clientAddr";

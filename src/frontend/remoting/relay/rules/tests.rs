@@ -2,7 +2,7 @@ use super::*;
 use crate::broker::pull::flag;
 use crate::ha::member::standing::{Phase, Standing};
 use crate::proto::controller::{Group, Member};
-use crate::proto::remoting::{frame, Command as Request, Serialization};
+use crate::proto::remoting::{Command as Request, Serialization, frame};
 
 const SERVE: Verdict = Verdict::Serve;
 const RELAY: Verdict = Verdict::Divert(Diversion::Relay);

@@ -5,9 +5,9 @@
 //! the moment at which it would change a value. Slot 0 counts the ranks.
 #![allow(clippy::disallowed_types, reason = "the file is real, also in a simulation")]
 
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU32, AtomicU8};
 use std::sync::LazyLock;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU8, AtomicU32};
 
 const SLOTS: usize = 1 << 16;
 const ON: u8 = 1;

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use metaq::proto::grpc::{code, ReceiveMessageRequest, Resource, SyncLiteSubscriptionRequest};
+use metaq::proto::grpc::{ReceiveMessageRequest, Resource, SyncLiteSubscriptionRequest, code};
 use metaq::proto::remoting::response;
 use serde_json::json;
 
 use super::super::super::client::{Client, Taken};
 use super::super::super::intent::{Intent, To};
-use super::super::super::model::{exactly, Call, Delivery, Fact, Hold, Name, Source, ABSENT, ANY, SHOWN};
+use super::super::super::model::{ABSENT, ANY, Call, Delivery, Fact, Hold, Name, SHOWN, Source, exactly};
 use super::super::popping::{INVISIBLE_MS, STALE};
-use super::{any_name, parent, place, places, EXCLUSIVE, GROUPS, NAMES, PARENT, SHARED, WILDCARD};
+use super::{EXCLUSIVE, GROUPS, NAMES, PARENT, SHARED, WILDCARD, any_name, parent, place, places};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::client::sdk::Sdk;

@@ -3,14 +3,14 @@
 
 mod consuming;
 
-use metaq::proto::grpc::kinds::message_type;
 use metaq::proto::grpc::SendMessageRequest;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::grpc::kinds::message_type;
+use metaq::proto::remoting::{Command, response};
 
 pub use self::consuming::{ack, acknowledge, consume_grpc, move_group, receive, receive_all, subscribe};
 use super::super::client::{Client, Stop, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{Fact, Name, Place, Pulled, Sent, ABSENT, ANY, SHOWN};
+use super::super::model::{ABSENT, ANY, Fact, Name, Place, Pulled, SHOWN, Sent};
 use super::number;
 use crate::checkers::Violation;
 use crate::client::requests;

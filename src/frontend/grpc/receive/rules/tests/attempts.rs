@@ -4,7 +4,7 @@ use super::*;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Millis;
 use crate::frontend::grpc::receive::rules::attempts::{Attempts, Command, Event};
-use crate::frontend::grpc::receive::rules::lost_attempts::{LostAttempts, ATTEMPTS_MAX};
+use crate::frontend::grpc::receive::rules::lost_attempts::{ATTEMPTS_MAX, LostAttempts};
 
 const NOW: Millis = Millis(1_000_000);
 

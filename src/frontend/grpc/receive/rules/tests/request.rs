@@ -1,5 +1,5 @@
 use super::*;
-use crate::broker::pop::{Hide, Holder, BATCH_MAX};
+use crate::broker::pop::{BATCH_MAX, Hide, Holder};
 use crate::frontend::grpc::receive::rules::request::Parameters;
 use crate::proto::grpc::{Broker, FilterExpression, MessageQueue, ReceiveMessageRequest as Request, Time};
 

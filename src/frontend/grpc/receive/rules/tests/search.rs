@@ -4,7 +4,7 @@ use super::*;
 use crate::frontend::grpc::places::ConsumeKind;
 use crate::frontend::grpc::receive::rules::search::{Command, Event, Search, Target};
 use crate::frontend::grpc::receive::rules::sources::{
-    Notification, Probe, Sources, AFTER_FALSE_ALARM, RETRY_AFTER, SOURCES_MAX,
+    AFTER_FALSE_ALARM, Notification, Probe, RETRY_AFTER, SOURCES_MAX, Sources,
 };
 use crate::proto::remoting::{self, response};
 
@@ -56,7 +56,7 @@ impl Driver {
                     Event::Woken
                 }
                 Command::LongPoll { target, wait_ms } => {
-                    break format!("long poll {} {wait_ms}", target.source.broker_name)
+                    break format!("long poll {} {wait_ms}", target.source.broker_name);
                 }
                 Command::Finish(Ok(())) => break "delivered".to_owned(),
                 Command::Finish(Err(status)) => break code::name(status.code).to_string(),
