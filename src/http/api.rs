@@ -32,6 +32,10 @@ pub(super) const OPERATIONS_MAX: usize = 4;
 pub(super) const FAN_OUT_READS_MAX: usize = 16;
 /// Reads that query every server, and so wait for an unresponsive one. Their results are small.
 const FAN_OUT_READS: [&str; 4] = ["/health", "/brokers", "/stats", "/replica-groups"];
+/// Maximum number of concurrent sends, in addition to the other operations. Those that run together share an fsync.
+pub(super) const SENDS_MAX: usize = 32;
+/// A send counts once for each such part of its parameters, so that large ones need no more memory than other operations.
+const SEND_UNIT_BYTES: usize = BODY_BYTES_MAX * OPERATIONS_MAX / SENDS_MAX;
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum body size of a login request, which needs no authentication.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
@@ -70,17 +74,23 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
     let mut permits = Vec::new();
     // The plan for a definition file needs more than a hundred times the file's size in memory.
     if operation.path == "/definition" && body.len() > SMALL_BODY_BYTES {
-        permits.push(acquire_permit(site, &site.large_definitions).await?);
+        permits.push(acquire_permit(site, &site.large_definitions, 1).await?);
     }
     // Parsed parameters need many times the body's size in memory, so parse them only once the operation has a permit.
     let is_fan_out_read = !changes && body.is_empty() && FAN_OUT_READS.contains(&operation.path);
-    permits.push(acquire_permit(site, if is_fan_out_read { &site.fan_out_reads } else { &site.operations }).await?);
+    let query = head.uri.query().unwrap_or_default();
+    let (pool, count) = match operation.command {
+        "send" => (&site.sends, (query.len() + body.len()).div_ceil(SEND_UNIT_BYTES).max(1) as u32),
+        _ if is_fan_out_read => (&site.fan_out_reads, 1),
+        _ => (&site.operations, 1),
+    };
+    permits.push(acquire_permit(site, pool, count).await?);
     if body.len() > SMALL_BODY_BYTES
         && let Some(credentials) = &credentials
     {
         login::require_any_right(site, peer.remote, credentials).await?;
     }
-    let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &body, takes_json)?;
+    let parameters = parameters::parse(query, &body, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
     let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());
     // Logged before it runs: the operation goes on if the client disconnects.
@@ -133,8 +143,8 @@ async fn read(site: &Site, body: Incoming, len_max: usize) -> Result<Bytes, Prob
     }
 }
 
-async fn acquire_permit(site: &Site, permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
-    match select(Box::pin(Arc::clone(permits).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT)).await {
+async fn acquire_permit(site: &Site, permits: &Arc<Semaphore>, count: u32) -> Result<OwnedSemaphorePermit, Problem> {
+    match select(Box::pin(Arc::clone(permits).acquire_many_owned(count)), site.env.clock.sleep(WAIT_LIMIT)).await {
         Either::Left((permit, _)) => permit.map_err(|_| Problem::internal()),
         Either::Right(_) => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
     }

@@ -135,6 +135,7 @@ struct Site {
     started: Millis,
     operations: Arc<Semaphore>,
     fan_out_reads: Arc<Semaphore>,
+    sends: Arc<Semaphore>,
     large_definitions: Arc<Semaphore>,
     scrapes: Arc<Semaphore>,
     /// The memory budget for responses that clients have not read, in KiB.
@@ -244,6 +245,7 @@ async fn open(
         is_applying: AtomicBool::new(false),
         started: env.clock.now(),
         operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
+        sends: Arc::new(Semaphore::new(api::SENDS_MAX)),
         fan_out_reads: Arc::new(Semaphore::new(api::FAN_OUT_READS_MAX)),
         large_definitions: Arc::new(Semaphore::new(1)),
         scrapes: Arc::new(Semaphore::new(1)),

@@ -14,7 +14,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::group::Group;
-use crate::support::{Ended, LIMIT, ScriptedServer, Server, Tools, eventually, run, text};
+use crate::support::{Ended, LIMIT, ScriptedServer, Server, Tools, eventually, eventually_blocking, run, text};
 
 /// Sends until it is told to stop, and keeps what was acknowledged.
 async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTreeSet<String>>>, stop: Arc<AtomicBool>) {
@@ -107,6 +107,9 @@ fn up_goes_on_with_the_master_that_was_promoted() {
     let directory = TempDir::new().unwrap();
     let start = || Server::in_directory(directory.path(), &["--slaves", "1"]);
     let server = start();
+    // The slave learns with its next poll that its master waits for it.
+    let group = || std::fs::read_to_string(directory.path().join("slave-1/config/replicaGroup.json"));
+    eventually_blocking(|| group().is_ok_and(|json| json.contains(r#""nodesNeeded":2"#)));
     let promoted = server.run("broker promote broker-a --yes --force");
     assert!(promoted.says("it is a SYNC_MASTER"), "{promoted:?}");
     server.stop();

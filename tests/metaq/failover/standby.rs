@@ -113,7 +113,7 @@ fn a_standby_refuses_another_segment_size_another_cluster_and_one_without_failov
     let refused =
         site.up(&["--standby", "d", "--peers", &trio.nameservers, "--set", "mappedFileSizeCommitLog=8388608"]).ended();
     assert!(
-        refused.code == Some(1) && refused.says("but its master has 4194304") && !refused.says("ready"),
+        refused.code == Some(1) && refused.says("but its master has 4194304") && !refused.out.contains("ready"),
         "{refused:?}"
     );
     fs::remove_dir_all(&site.data).unwrap();
@@ -122,7 +122,7 @@ fn a_standby_refuses_another_segment_size_another_cluster_and_one_without_failov
     let other = Trio::start(&[]);
     let refused = site.standby(&other).ended();
     assert!(
-        refused.code == Some(1) && refused.says("copy of another cluster") && !refused.says("ready"),
+        refused.code == Some(1) && refused.says("copy of another cluster") && !refused.out.contains("ready"),
         "{refused:?}"
     );
     other.until("standby list", |ran| ran.says("has no standby"));

@@ -117,6 +117,20 @@ fn a_message_is_resent_but_not_by_a_dry_run() {
 }
 
 #[test]
+fn concurrent_sends_wait_for_the_cluster_together() {
+    let silent = std::net::TcpListener::bind(ANY).unwrap();
+    let nameserver = silent.local_addr().unwrap().to_string();
+    let console = Process::start(&["console", "-n", &nameserver, "--http", ANY]);
+    let port = console.http_port("console");
+    std::thread::scope(|scope| {
+        let sends = [(); 16].map(|()| scope.spawn(|| port.ask("POST /api/v1/topics/T/messages?body=a", &[], "")));
+        let _waiting = [(); 16].map(|()| silent.accept().unwrap());
+        assert!(!sends.iter().any(|send| send.is_finished()));
+        drop(silent);
+    });
+}
+
+#[test]
 fn the_console_alone_shows_a_dead_cluster_as_an_error() {
     let up = Server::with_http(&[]);
     let console = Process::start(&["console", "-n", up.nameserver(), "--http", ANY]);
