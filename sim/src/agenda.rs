@@ -72,10 +72,10 @@ impl Agenda {
         let key = (at, inner.next);
         inner.next += 1;
         inner.queue.insert(key, entry);
-        if inner.armed.is_none_or(|armed| at < armed) {
-            if let Some(driver) = inner.driver.take() {
-                driver.wake();
-            }
+        if inner.armed.is_none_or(|armed| at < armed)
+            && let Some(driver) = inner.driver.take()
+        {
+            driver.wake();
         }
         key
     }

@@ -141,7 +141,7 @@ fn part(text: &str, radix: u32, max: u16) -> Option<Part> {
     };
     match text.strip_prefix('{').and_then(|text| text.strip_suffix('}')) {
         Some(list) => list.split(',').map(range).collect(),
-        None if text == "*" => Some(Vec::from([0..=max])),
+        None if text == "*" => Some(Vec::from_iter(std::iter::once(0..=max))),
         None => Some(vec![range(text)?]),
     }
 }

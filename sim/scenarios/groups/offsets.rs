@@ -170,11 +170,11 @@ impl Offsets {
         }
         // A heartbeat begins a group at either end of a queue, if the table has room (INV-OFF-3).
         for (group, queue) in keys() {
-            if self.position(group, queue).offset.is_none() {
-                if let Some(first @ (0 | END)) = self.clients[TOOL].offset(group, queue).await? {
-                    let now = self.stage.world.now();
-                    self.position(group, queue).commit(TOOL, first, now);
-                }
+            if self.position(group, queue).offset.is_none()
+                && let Some(first @ (0 | END)) = self.clients[TOOL].offset(group, queue).await?
+            {
+                let now = self.stage.world.now();
+                self.position(group, queue).commit(TOOL, first, now);
             }
         }
         Ok(())

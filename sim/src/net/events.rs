@@ -168,10 +168,10 @@ impl Network {
         way.acknowledging = None;
         way.known_arrived = way.arrived;
         way.known_consumed = way.consumed;
-        if way.room() > 0 {
-            if let Some(writer) = connection.ends[id.1].writer.take() {
-                writer.wake();
-            }
+        if way.room() > 0
+            && let Some(writer) = connection.ends[id.1].writer.take()
+        {
+            writer.wake();
         }
     }
 

@@ -74,8 +74,7 @@ fn search(file: &dyn File, len: u64, header: &[u8; HEADER_SIZE]) -> io::Result<O
             let Some(slots) = position.checked_sub((HEADER_SIZE + ENTRY_SIZE) as u64) else { continue };
             let Some(geometry) = with_slots(len, slots / SLOT_SIZE as u64) else { continue };
             let Ok(decoded) = IndexHeader::decode(header, geometry) else { continue };
-            let entry: &[u8; ENTRY_SIZE] = chunk.try_into().expect("a chunk has the size of an entry");
-            let entry = IndexEntry::decode(entry);
+            let entry = IndexEntry::decode(chunk);
             // The scan also passes over the hash slots. A used slot followed by empty ones looks like an index entry
             // for the record at log position 0, so such a match is skipped.
             let may_be_slot = entry.phy_offset == 0 && entry.key_hash < decoded.index_count;

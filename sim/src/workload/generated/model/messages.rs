@@ -239,11 +239,11 @@ impl Model {
         for (number, sent) in self.required(topic, read).filter(|(number, _)| matches(*number)) {
             let is_passed =
                 |it: &&Place| it.broker == topic.broker && it.queue == *queue && passed.contains(&it.offset);
-            if let Some(Place { offset, .. }) = sent.places.iter().find(is_passed) {
-                if !messages.contains(&(*offset, number)) {
-                    let finding = format!("a pull of queue {queue} of {topic:?} lacks #{number} at offset {offset}");
-                    return Err(Violation::new(KEPT, finding));
-                }
+            if let Some(Place { offset, .. }) = sent.places.iter().find(is_passed)
+                && !messages.contains(&(*offset, number))
+            {
+                let finding = format!("a pull of queue {queue} of {topic:?} lacks #{number} at offset {offset}");
+                return Err(Violation::new(KEPT, finding));
             }
         }
         Ok(())
