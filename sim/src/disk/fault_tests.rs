@@ -262,5 +262,5 @@ fn an_os_crash_loses_what_was_not_synced_and_tears_nothing() {
             seen.insert(*byte);
         });
     }
-    assert_eq!(seen, *b"-1".into());
+    assert_eq!(seen, (*b"-1").into());
 }
