@@ -118,15 +118,20 @@ fn a_message_is_resent_but_not_by_a_dry_run() {
 
 #[test]
 fn concurrent_sends_wait_for_the_cluster_together() {
-    let silent = std::net::TcpListener::bind(ANY).unwrap();
-    let nameserver = silent.local_addr().unwrap().to_string();
-    let console = Process::start(&["console", "-n", &nameserver, "--http", ANY]);
+    let up = Server::with_http(&[]);
+    let mut console = Process::start(&["console", "-n", up.nameserver(), "--http", ANY]);
     let port = console.http_port("console");
+    assert_eq!(port.get("/api/v1/topics").status, 200);
+    up.process.signal(libc::SIGSTOP);
     std::thread::scope(|scope| {
         let sends = [(); 16].map(|()| scope.spawn(|| port.ask("POST /api/v1/topics/T/messages?body=a", &[], "")));
-        let _waiting = [(); 16].map(|()| silent.accept().unwrap());
-        assert!(!sends.iter().any(|send| send.is_finished()));
-        drop(silent);
+        // A request is logged once it may run.
+        for _ in &sends {
+            console.line_with("a change is requested over HTTP");
+        }
+        let has_one_ended = sends.iter().any(|send| send.is_finished());
+        up.process.signal(libc::SIGCONT);
+        assert!(!has_one_ended);
     });
 }
 
