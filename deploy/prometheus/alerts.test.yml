@@ -215,6 +215,8 @@ tests:
       - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="false",is_system="false"}', values: 299000x10}
       - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="true",is_system="false"}', values: 900000x10}
       - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="CID_RMQ_SYS_TRANS",topic="RMQ_SYS_TRANS_HALF_TOPIC",is_retry="false",is_system="true"}', values: 900000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="paused",topic="Orders",is_retry="false",is_system="false"}', values: 900000x10}
+      - {series: 'metaq_consumer_paused{cluster="c",node_id="broker-a",instance="a",consumer_group="paused"}', values: 1x10}
     alert_rule_test:
       - {alertname: MetaqConsumerBehind, eval_time: 4m, exp_alerts: []}
       - alertname: MetaqConsumerBehind
@@ -265,6 +267,29 @@ tests:
             exp_annotations:
               summary: Group billing has missed 19 of the messages in Orders (removedQueue)
               description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
+
+  # Both last from minute 4 to 9.
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_retention_held{cluster="c",node_id="broker-a",consumer_group="g",topic="T"}', values: _x4 1x5 stale}
+      - {series: 'metaq_overdue_transactions{cluster="c",node_id="broker-a"}', values: 0x3 2x5 0x5}
+    alert_rule_test:
+      - {alertname: MetaqRetentionHeld, eval_time: 12m, exp_alerts: []}
+      - {alertname: MetaqTransactionsOverdue, eval_time: 12m, exp_alerts: []}
+      - alertname: MetaqRetentionHeld
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, consumer_group: g, topic: T}
+            exp_annotations:
+              summary: The disk of broker-a is filling, and retention keeps messages of T for group g
+              description: Sends stop when it is full. `metaq cluster health` names the command that frees it.
+      - alertname: MetaqTransactionsOverdue
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations:
+              summary: "broker-a has transactions that are undecided after 15 back-checks: 2"
+              description: Check their producers, or decide each with `metaq txn commit` or `metaq txn rollback`.
 
   # Each cause lasts from minute 4 to 9. The transactions outlive an election, and the losses of two members add up.
   - interval: 1m

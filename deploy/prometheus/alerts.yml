@@ -160,6 +160,14 @@ groups:
           summary: "{{ $labels.instance }} refuses work: its budget {{ $labels.budget }} is used up"
           description: Find the client that uses it, or raise its setting (docs/limits.md).
 
+      - alert: MetaqRetentionHeld
+        expr: max by (cluster, node_id, consumer_group, topic) (metaq_retention_held) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.node_id }} is filling, and retention keeps messages of {{ $labels.topic }}{{ with $labels.consumer_group }} for group {{ . }}{{ end }}
+          description: Sends stop when it is full. `metaq cluster health` names the command that frees it.
+
   - name: metaq-backups
     rules:
       # Only a master with a bucket has this series. It is 0 while nothing changes.
@@ -172,9 +180,11 @@ groups:
 
   - name: metaq-consumers
     rules:
-      # The metric is in milliseconds. Retry topics and the broker's own groups are left out.
+      # The metric is in milliseconds. Retry topics, paused groups and the broker's own groups are left out.
       - alert: MetaqConsumerBehind
-        expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false",is_system="false"}) > 300000
+        expr: >-
+          max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false",is_system="false"}) > 300000
+          unless on (cluster, consumer_group) metaq_consumer_paused
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -220,6 +230,13 @@ groups:
         annotations:
           summary: Group {{ $labels.consumer_group }} has missed {{ $value | humanize }} of the messages in {{ $labels.topic }} ({{ $labels.cause }})
           description: List them with `metaq group missed`, and add `--redeliver` or `--dismiss`.
+
+      - alert: MetaqTransactionsOverdue
+        expr: max by (cluster, node_id) (metaq_overdue_transactions) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} has transactions that are undecided after 15 back-checks: {{ $value | humanize }}"
+          description: Check their producers, or decide each with `metaq txn commit` or `metaq txn rollback`.
 
       - alert: MetaqTransactionsGivenUp
         expr: max by (cluster, node_id) (metaq_given_up_transactions) > 0

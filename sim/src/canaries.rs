@@ -14,7 +14,7 @@ use serde::Serialize;
 use crate::children::{ChildRun, child, in_parallel};
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::judge::WHOLE_BATCHES;
-use crate::kit::promises::{RENEWED, UNTOUCHED};
+use crate::kit::promises::{OWED_KEPT, RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, OWED, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
@@ -243,6 +243,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::RepeatedDecisionUnsafe, "promotion_waiting", &["a decision is as safe as a message"]),
     row(Canary::HalvesApart, "transactions", &[AS_DECIDED, ENDS_ONCE, COUNTED, PROGRESS]),
     row(Canary::NoGivenUpTopic, "transactions", &[AS_DECIDED]),
+    row(Canary::UnreadDeleted, "retention_waits", &[OWED_KEPT]),
     row(Canary::ProgressBeforeSync, "transactions_async", &[PROGRESS]),
     row(Canary::BackCheckNotSent, "half_message_back_check", &[CHECK_SENT]),
     row(Canary::ChangedQueuesIgnored, "route_changes", &[ROUTES_MATCH]),

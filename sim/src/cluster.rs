@@ -24,7 +24,7 @@ use crate::client::{ClientError, Consumer, Remote, Routes};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
 use crate::inspect::{Masters, Seeker};
-use crate::plan::{Plan, broker_name};
+use crate::plan::{EXTRA_KEYS, Plan, broker_name};
 use crate::replicas::quorum::QuorumWatch;
 use crate::trace::What;
 use crate::world::{NodeId, World};
@@ -75,10 +75,15 @@ pub struct Cluster {
     has_workloads: bool,
     /// The brokers' object storage settings, if the plan uses a bucket.
     tiering: String,
-    record_hours: Option<String>,
+    /// The lines of the plan's settings with [`EXTRA_KEYS`].
+    extra: String,
     /// For each broker, the machines that may be acting as its master. All clones of the cluster share this.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
+}
+
+fn extra_settings(plan: &Plan) -> String {
+    EXTRA_KEYS.iter().filter_map(|key| Some(format!("{key}={}\n", plan.settings.get(*key)?))).collect()
 }
 
 impl Cluster {
@@ -138,7 +143,7 @@ impl Cluster {
             named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::settings::tier_settings(plan),
-            record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
+            extra: extra_settings(plan),
             masters,
             quorum,
         };
@@ -179,7 +184,7 @@ impl Cluster {
             named: plan.named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::settings::tier_settings(plan),
-            record_hours: plan.settings.get(crate::plan::RECORD_HOURS).cloned(),
+            extra: extra_settings(plan),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }
     }
@@ -289,8 +294,8 @@ impl Cluster {
         if !self.tiering.is_empty() {
             settings.apply(&self.tiering).expect("these are good settings");
         }
-        if let Some(hours) = &self.record_hours {
-            settings.set(crate::plan::RECORD_HOURS, hours).expect("it is a number of hours");
+        if !self.extra.is_empty() {
+            settings.apply(&self.extra).expect("these are good settings");
         }
         settings
     }

@@ -34,9 +34,12 @@ use crate::triggers::Trigger;
 #[doc(hidden)]
 pub use crate::net::Quality;
 
-/// The setting for how many hours a broker keeps its record of administrative changes. It is the one key of
-/// [`Plan::settings`] that [`BrokerConfig`] lacks.
+/// The setting for how many hours a broker keeps its record of administrative changes.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
+/// The setting for whether retention waits for unread messages.
+pub(crate) const KEEP_UNREAD: &str = "keepUnreadMessages";
+/// The keys of [`Plan::settings`] that brokers take as they are, and that [`BrokerConfig`] lacks.
+pub(crate) const EXTRA_KEYS: [&str; 2] = [RECORD_HOURS, KEEP_UNREAD];
 /// The retention in object storage. A plan with this setting has a bucket, also without the workload `tier`.
 pub(crate) const BUCKET_HOURS: &str = "tieredStoreFileReservedTime";
 /// The setting for the minimum size of the in-sync set, as a key of [`Layout::members`].
@@ -286,7 +289,7 @@ impl Plan {
             config.set(key, &value)?;
         }
         for (key, value) in
-            self.settings.iter().filter(|(key, _)| ![RECORD_HOURS, BUCKET_HOURS].contains(&key.as_str()))
+            self.settings.iter().filter(|(key, _)| *key != BUCKET_HOURS && !EXTRA_KEYS.contains(&key.as_str()))
         {
             config.set(key, value)?;
         }

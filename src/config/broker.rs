@@ -210,8 +210,8 @@ settings! {
     reject_transaction_message: bool = false, live;
     /// Age of a half message at its first back-check, in ms, unless the message sets its own.
     transaction_time_out: u64 = 6_000, live, unit("ms");
-    /// Back-checks of one transaction before the broker gives up on it.
-    transaction_check_max: u32 = 15, live;
+    /// Back-checks of one transaction before the broker gives up on it. With the default, it never does.
+    transaction_check_max: u32 = super::NO_CHECK_MAX, live;
     /// Interval between back-checks, in ms.
     transaction_check_interval: u64 = 30_000, live, floor(100), unit("ms");
 
@@ -240,7 +240,7 @@ settings! {
     disk_space_clean_forcibly_ratio: u32 = 85, live, clamp(30, 85), unit("%");
     /// Disk usage in percent above which sends are refused.
     disk_space_warning_level_ratio: u32 = 90, live, clamp(35, 90), unit("%");
-    /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
+    /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`, as far as `keepUnreadMessages` does.
     clean_file_forcibly_enable: bool = true, live;
     /// Interval between retention checks, in ms.
     clean_resource_interval: u64 = 10_000, floor(100), unit("ms");

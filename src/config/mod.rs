@@ -63,3 +63,6 @@ pub(crate) mod reference;
 
 #[cfg(feature = "sim")]
 pub use self::rows::build_tables;
+
+/// The `transactionCheckMax` from which on no transaction is given up: the largest number that Apache's tools can read.
+pub(crate) const NO_CHECK_MAX: u32 = i32::MAX as u32;

@@ -29,7 +29,7 @@ pub(crate) enum Promise {
     Compared,
 }
 
-pub(crate) const PROMISES: [(&str, Promise); 20] = [
+pub(crate) const PROMISES: [(&str, Promise); 21] = [
     ("aclEnable", Compared),
     ("authenticationEnabled", Compared),
     ("authorizationEnabled", Compared),
@@ -40,6 +40,7 @@ pub(crate) const PROMISES: [(&str, Promise); 20] = [
     ("enablePropertyFilter", Keeps("true")),
     ("fileReservedTime", UpTo(u32::MAX as i64)),
     ("flushDiskType", Keeps("SYNC_FLUSH")),
+    ("keepUnreadMessages", Keeps("true")),
     ("maxMessageSize", UpTo(BODY_BYTES_MAX as i64)),
     ("messageDelayLevel", Compared),
     ("priorityOrderAsc", SameValue),

@@ -185,6 +185,8 @@ pub enum Canary {
     RepeatedDecisionUnsafe,
     /// A transaction that has used up its back-checks is not copied to `TRANS_CHECK_MAX_TIME_TOPIC`.
     NoGivenUpTopic,
+    /// Retention deletes messages that a consumer group has not finished, on disk and in the bucket.
+    UnreadDeleted,
     /// A back-check counts although no producer was connected to receive it.
     UnaskedCounts,
     /// A back-check goes to any member of the producer group, although the sender is connected.

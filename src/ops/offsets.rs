@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::found_room;
 use super::mixed_members::hand_over_to_puller;
 use crate::actors::state::{Lane, Log, Node, Tables, store_failure};
+use crate::broker::clients::Member;
 use crate::broker::offsets::{Admission, Commit, OffsetTable, Reader, Visit, Who, check_commit, is_accounted};
 use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
@@ -78,8 +79,8 @@ fn apply_commit(
     };
     check(tables, group, topic, (queue_id, max), offset)?;
     let queue = QueueKey::new(topic, queue_id);
-    let (member, reader) =
-        tables.clients().consumers.member_over(group, connection).map(|it| (it.client.clone(), it.reader())).unzip();
+    let known = |it: &Member| (it.client.clone(), (it.reader(), it.is_of_library));
+    let (member, habits) = tables.clients().consumers.member_over(group, connection).map(known).unzip();
     let (client, holder) = tables.committer(group, &queue, connection, member);
     let view = tables.group_directory.get(group);
     view.iter().for_each(|view| tables.note_use(view));
@@ -87,8 +88,10 @@ fn apply_commit(
     if tables.is_master() && is_accounted(group) {
         // A tool waits for the response to its commit, and most consumers do not.
         let before_heartbeat = if is_one_way { Reader::Pull } else { Reader::Anonymous };
+        let (reader, is_of_library) = habits.unwrap_or((before_heartbeat, false));
         let visit = Visit {
-            reader: reader.unwrap_or(before_heartbeat),
+            reader,
+            is_of_library,
             client: client.as_ref(),
             connection,
             drops_failures: drops_failures(node, keeps),

@@ -7,7 +7,7 @@ use super::consume_queue::search::first_unexpired;
 use super::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue};
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
-use super::retention::{DiskGuard, Observation, RetentionEffect, Segment, local_hour};
+use super::retention::{DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment, local_hour};
 use crate::env::{Canary, Millis, invariant};
 use crate::proto::PhysicalOffset;
 use crate::proto::body::ExpiredQueues;
@@ -32,12 +32,15 @@ impl Store {
         self.note_delay_progress();
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
-        let (count, reason) = match effects.last() {
-            Some(&RetentionEffect::DeleteSegments { reason, .. }) => {
-                (self.deletable_count(guard, &seen, reason), Some(reason))
-            }
-            _ => (0, None),
+        let reason = match effects.last() {
+            Some(&RetentionEffect::DeleteSegments { reason, .. }) => Some(reason),
+            _ => None,
         };
+        let unowed = self.unowed_count(guard, &seen, reason.is_some()).unwrap_or_else(|error| {
+            deleted = Err(error);
+            0
+        });
+        let count = reason.map_or(0, |reason| self.deletable_count(guard, &seen, reason, unowed));
         if let Some(reason) = reason.filter(|_| count > 0) {
             guard.check_deletion(&seen, count);
             deleted = self.delete_oldest_segments(count).await.map(drop);
@@ -55,23 +58,28 @@ impl Store {
         }
         // Retention decides whether to accept writes both before and after it deletes segments. Apply only the last
         // decision, so that sends do not fail briefly when the deletion has freed enough space.
-        match effects.iter().rfind(|effect| !matches!(effect, RetentionEffect::DeleteSegments { .. })) {
-            Some(RetentionEffect::StopWrites(refusal)) => {
-                let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
-                let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
-                let waits = if self.waits_for_bucket() {
-                    "; no segment is deleted before the bucket has it, see `metaq tier status`"
-                } else {
-                    ""
-                };
-                self.set_disk_full(Some(format!("{refusal}{or_enough}{waits}")));
-            }
-            Some(_) if !self.env.canary(Canary::FullForEver) => self.set_disk_full(None),
-            _ => {}
+        if let Some(refusal) = guard.refusal() {
+            self.set_disk_full(Some(self.explain_full_disk(refusal, guard)));
+        } else if effects.contains(&RetentionEffect::ResumeWrites) && !self.env.canary(Canary::FullForEver) {
+            self.set_disk_full(None);
         }
         deleted?;
         let Some(space) = queues else { return Ok(()) };
         self.keep_ballast(space).await.map_err(StoreError::io_at("create the ballast file", &self.options.root))
+    }
+
+    /// The remark for a refused send, with what keeps retention from making room.
+    fn explain_full_disk(&self, refusal: &DiskRefusal, guard: &DiskGuard) -> String {
+        let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
+        let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
+        let waits = match self.holds.blocker() {
+            Some(hold) => format!("; {hold}"),
+            None if self.waits_for_bucket() => {
+                "; no segment is deleted before the bucket has it, see `metaq tier status`".to_owned()
+            }
+            None => String::new(),
+        };
+        format!("{refusal}{or_enough}{waits}")
     }
 
     /// Whether the oldest segment must stay because object storage's catalog does not yet list it as safely uploaded.
@@ -119,7 +127,7 @@ impl Store {
     /// Rejects sends with this reason because a disk is too full. `None` accepts them again.
     pub fn set_disk_full(&self, reason: Option<String>) {
         match reason {
-            Some(reason) => drop(self.state.refuse(Refusal::DiskFull, || reason)),
+            Some(reason) => self.state.refuse_anew(Refusal::DiskFull, reason),
             None => self.state.allow(Refusal::DiskFull),
         }
     }

@@ -1,10 +1,8 @@
-//! What keeps a segment longer than `fileReservedTime`: a topic's `reserve.time`, messages that wait in a delay level, and
-//! open transactions.
+//! What keeps a segment that retention would delete: [unread messages](super::retention::Hold), a topic's `reserve.time`,
+//! messages that wait in a delay level, and open transactions.
 //!
-//! A segment with a message within its topic's `reserve.time` merely counts as unexpired, so it is still deleted when
-//! the disk is too full. A delayed message keeps its segment until the broker has moved the message to the timer, which
-//! protects its own records with [`Store::pin`]. A half message keeps its segment until the broker has copied it to the
-//! log's end.
+//! A delayed message keeps its segment until the broker has moved the message to the timer, which protects its own
+//! records with [`Store::pin`]. A half message keeps its segment until the broker has copied it to the log's end.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -12,16 +10,23 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::error::StoreError;
 use super::handle::Store;
-use super::retention::{DeleteReason, DiskGuard, Observation, Segment};
+use super::retention::{DeleteReason, DiskGuard, Hold, Observation, Segment, Waiter, first_kept};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
 use crate::env::{Canary, Millis, debug_invariant};
 use crate::maps::CollectMap;
-use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC};
+use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC, is_internal_topic};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// For each queue of the delay topic, the first message that is not delivered.
 pub(crate) type DelayProgress = BTreeMap<u32, QueueOffset>;
+
+/// The offset from which somebody waits for the messages of a queue.
+pub(crate) struct Unread {
+    pub queue: Arc<ConsumeQueue>,
+    pub from: QueueOffset,
+    pub waiter: Waiter,
+}
 
 /// The broker's view of which messages must outlive `fileReservedTime`. Retention queries it once per pass.
 pub(crate) trait Promises: Send + Sync {
@@ -34,6 +39,9 @@ pub(crate) trait Promises: Send + Sync {
 
     /// The topics that set their own retention time (`reserve.time`), with that time in milliseconds.
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
+
+    /// Who waits for which messages. Empty at a slave, which keeps the segments that its master keeps.
+    fn unread(&self, store: &Store) -> Vec<Unread>;
 
     /// Called at the start of each pass of retention.
     fn on_pass(&self);
@@ -52,6 +60,7 @@ pub(crate) struct Holds {
     copy_below: AtomicU64,
     /// Whether the last attempt failed to copy undelivered messages out of the segments that retention wants to delete.
     moving_fails: AtomicBool,
+    blocker: Mutex<Option<Hold>>,
     /// A callback that requests new copies of the open half messages that block retention.
     roll_halves: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
@@ -104,6 +113,11 @@ impl Holds {
         self.moving_fails.store(fails, Ordering::Release);
     }
 
+    /// What keeps the oldest segment, while the disk is above `diskMaxUsedSpaceRatio`.
+    pub(crate) fn blocker(&self) -> Option<Hold> {
+        self.blocker.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
         self.delays.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -128,17 +142,57 @@ impl Store {
         delays.on_flushed(safe);
     }
 
-    /// Returns how many of the segments that `guard` would delete are not held by a reserve time, a delayed message or
-    /// an open transaction. Requests new copies of the messages that hold the others.
-    pub(super) fn deletable_count(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
+    /// Returns how many of the oldest segments nobody waits for, and updates [`Holds::blocker`]. It reads one entry of each
+    /// queue with unread messages, and only if a deletion `is_due` or the disk is tight.
+    pub(super) fn unowed_count(
+        &self,
+        guard: &DiskGuard,
+        seen: &Observation<'_>,
+        is_due: bool,
+    ) -> Result<usize, StoreError> {
+        let is_tight = guard.is_tight(seen);
+        let looks = guard.policy().keeps_unread && (is_due || is_tight) && !self.env.canary(Canary::UnreadDeleted);
+        let holds = if looks { self.holds_of_readers(seen.now, guard.reserved_ms())? } else { Vec::new() };
+        let finished = &seen.segments[..seen.segments.len().saturating_sub(1)];
+        let expired_by = seen.now.plus(-guard.reserved_ms());
+        let kept = |needed| first_kept(&holds, finished, expired_by, needed);
+        // A hold that yields at the disk's limit stops no send.
+        let blocker = kept(1).filter(|(index, _)| *index == 0 && is_tight).map(|(_, hold)| hold.clone());
+        crate::sometimes!(blocker.is_some(), "an unread message held the oldest segment of a filling disk");
+        *self.holds.blocker.lock().unwrap_or_else(PoisonError::into_inner) = blocker;
+        Ok(kept(guard.needed(seen)).map_or(finished.len(), |(index, _)| index))
+    }
+
+    fn holds_of_readers(&self, now: Millis, reserved_ms: i64) -> Result<Vec<Hold>, StoreError> {
+        let Some(promises) = self.holds.promises.get() else { return Ok(Vec::new()) };
+        let mut holds = Vec::from_iter(self.reserved_from(now, reserved_ms));
+        // No segment is deleted before the bucket has it, but some topics are read only from the local log.
+        let is_local = |topic: &str| !self.tier.has_bucket() || is_internal_topic(topic) || self.lite.is_parent(topic);
+        for Unread { queue, from, waiter } in promises.unread(self).into_iter().filter(|it| is_local(it.queue.topic()))
+        {
+            let hold = |entry: QueueEntry| Hold { position: entry.physical, topic: Arc::clone(queue.topic()), waiter };
+            holds.extend(self.entry_from(&queue, from)?.map(hold));
+        }
+        Ok(holds)
+    }
+
+    /// Returns how many of the segments that `guard` would delete, but at most `unowed`, are not held by a reserve time, a
+    /// delayed message or an open transaction. Requests new copies of the messages that hold the others.
+    pub(super) fn deletable_count(
+        &self,
+        guard: &DiskGuard,
+        seen: &Observation<'_>,
+        reason: DeleteReason,
+        unowed: usize,
+    ) -> usize {
         let end = |segment: &Segment| PhysicalOffset(segment.base.0 + segment.len);
         let mut segments = seen.segments.to_vec();
-        let reserved_from = self.reserved_from(seen.now, guard.reserved_ms());
+        let reserved_from = self.reserved_from(seen.now, guard.reserved_ms()).map(|hold| hold.position);
         if let Some(from) = reserved_from {
             let young = segments.iter_mut().filter(|segment| end(segment) > from);
             young.for_each(|segment| segment.modified = Millis(i64::MAX));
         }
-        let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason);
+        let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason).min(unowed);
 
         let is_forced = reason == DeleteReason::Forced;
         debug_invariant!(
@@ -191,16 +245,17 @@ impl Store {
         Ok(oldest)
     }
 
-    /// The log position of the oldest message that is still within its topic's `reserve.time`. Only topics whose
+    /// The oldest message that is still within its topic's `reserve.time`. Only topics whose
     /// `reserve.time` exceeds `usual_ms`, the broker's `fileReservedTime`, are considered.
-    fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<PhysicalOffset> {
+    fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<Hold> {
         // With object storage, the bucket keeps messages for their `reserve.time`, so the local log need not. The
         // exception is the parent topics of lite topics, since those are read only from the local log.
         let has_catalog = self.tier.catalog(|_| ()).is_some();
         let mut topics = self.holds.promises.get().filter(|_| !has_catalog || self.lite.is_used())?.reserve_times();
         topics.retain(|(topic, _)| !has_catalog || self.lite.is_parent(topic));
-        let mut from = None;
+        let mut oldest: Option<Hold> = None;
         for (topic, reserve_ms) in topics.into_iter().filter(|(_, reserve_ms)| *reserve_ms > usual_ms) {
+            let hold = |position| Hold { position, topic: Arc::clone(&topic), waiter: Waiter::ReserveTime };
             for queue in self.queues_of(&topic) {
                 let first = self.offset_by_time(&queue, now.plus(-reserve_ms), Boundary::Lower);
                 let position = match first.and_then(|first| self.entry_from(&queue, first)) {
@@ -211,17 +266,17 @@ impl Store {
                             %error,
                             "retention cannot determine which messages are within reserve.time"
                         );
-                        return Some(self.min());
+                        return Some(hold(self.min()));
                     }
                 };
                 crate::sometimes!(
-                    position.is_some() && position < from,
+                    position.is_some() && position < oldest.as_ref().map(|it| it.position),
                     "a further queue had an older message within reserve.time"
                 );
-                from = from.into_iter().chain(position).min();
+                oldest = oldest.into_iter().chain(position.map(hold)).min_by_key(|it| it.position);
             }
         }
-        from
+        oldest
     }
 
     /// The entry at `offset`, or the queue's first if that has expired; `None` at the queue's end.

@@ -41,6 +41,12 @@ impl WriteState {
         StoreError::Refused { refusal, reason: Arc::clone(reason) }
     }
 
+    /// Refuses writes, and replaces the reason that an earlier call has given.
+    pub(crate) fn refuse_anew(&self, refusal: Refusal, reason: String) {
+        drop(self.refuse(refusal, || reason.clone()));
+        self.reasons().entry(refusal).and_modify(|known| *known = reason.into());
+    }
+
     /// Clears one kind of refusal. Writes resume once none is left.
     pub(crate) fn allow(&self, refusal: Refusal) {
         assert_ne!(refusal, Refusal::Poisoned, "only opening the store again cures it");

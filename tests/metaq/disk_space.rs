@@ -24,7 +24,7 @@ async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() 
     assert!(health().await.contains("ok disk 95% full"));
 
     leave_gib(15);
-    assert!(health().await.contains("warning disk 99% full: old messages are deleted early"));
+    assert!(health().await.contains("warning disk 99% full: retention deletes early what it need not keep"));
     send().await.unwrap();
 
     leave_gib(7);

@@ -15,3 +15,4 @@ mod silent_loss;
 mod storage;
 mod tools;
 mod undelivered;
+mod unread;

@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde::Deserialize;
 
 use crate::checkers::Violation;
+use crate::kit::promises::OWED_KEPT;
 use crate::world::Verdict;
 
 /// The name of the checker that the offset query, the lag and the plan of a reset show one position (INV-ACC-1).
@@ -48,7 +49,7 @@ enum Fate {
     /// the group in that topic, and so takes it for one that pulls.
     Stranded,
     Handed,
-    /// The message was handed out by an earlier process or master, and no commit of it has survived.
+    /// The message was handed out, and the broker may know of no commit of it.
     Forgotten,
     Missed(Cause),
 }
@@ -62,23 +63,58 @@ pub struct Account {
     fates: Vec<Fate>,
     /// The offset below which retention has deleted the messages.
     first: u64,
+    /// The group's position at the last audit.
+    position: u64,
 }
 
 impl Account {
     /// Adds the messages that were stored since the last call, or drops those that the log has lost.
     pub fn set_end(&mut self, end: u64) {
+        self.position = self.position.min(end);
         self.fates.resize(end as usize, if self.has_begun { Fate::Owed } else { Fate::Optional });
         self.first = self.first.min(end);
     }
 
     /// Notes that retention has deleted the messages below `first`. A broadcasting group has no record of them.
     pub fn expire(&mut self, first: u64, is_recorded: bool) {
+        self.doubt(self.first..first);
         self.change(self.first..first, |fate| match fate {
             Fate::Owed if !is_recorded => Fate::Optional,
             Fate::Owed | Fate::Stranded | Fate::Missed(Cause::RemovedQueue) => Fate::Missed(Cause::Retention),
             other => other,
         });
         self.first = self.first.max(first);
+    }
+
+    /// Checks that the group is owed nothing below `first`, up to which retention has deleted.
+    pub fn loses_nothing_below(&self, first: u64) -> Verdict {
+        match self.first_owed().filter(|owed| *owed < first) {
+            Some(owed) => {
+                Err(Violation::new(OWED_KEPT, format!("offset {owed} is owed, and the queue begins at {first}")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Notes that the messages in `range` are out of reach. Those handed out since the last audit may be uncommitted.
+    pub fn doubt(&mut self, range: Range<u64>) {
+        let uncommitted = range.start.max(self.position)..range.end;
+        self.change(uncommitted, |fate| if fate == Fate::Handed { Fate::Forgotten } else { fate });
+    }
+
+    /// Notes that the group has missed the messages of `range` that it was handed, since it has not committed them.
+    pub fn miss_unfinished(&mut self, range: Range<u64>, cause: Cause) {
+        self.change(range, |fate| match fate {
+            Fate::Handed | Fate::Forgotten => Fate::Missed(cause),
+            other => other,
+        });
+    }
+
+    /// Notes the position of a group that pulls. It has missed what retention has deleted above that. A position that is
+    /// not firm has only followed the group's pulls, and falls back once the group commits in another queue.
+    pub fn stands_at(&mut self, position: u64, is_firm: bool) {
+        self.position = if is_firm { position } else { position.min(self.position) };
+        self.miss_unfinished(position..self.first, Cause::Retention);
     }
 
     /// Notes that a pull has returned the message at `offset`. Returns whether that ends a miss.
@@ -127,7 +163,12 @@ impl Account {
             Fate::Owed | Fate::Optional | Fate::Stranded | Fate::Missed(Cause::RemovedQueue) => Fate::NotOwed,
             other => other,
         });
-        self.change(to..u64::MAX, |_| Fate::Owed);
+        // A miss lasts until the group gets its messages. One in a removed queue is found anew.
+        self.change(to..u64::MAX, |fate| match fate {
+            Fate::Missed(cause) if cause != Cause::RemovedQueue => fate,
+            _ => Fate::Owed,
+        });
+        self.position = to;
     }
 
     /// Notes that an operator has ended the misses in `range`.
@@ -228,6 +269,7 @@ mod tests {
         account.set_end(6);
         account.hand(2);
         account.hand(3);
+        account.stands_at(4, true);
         account
     }
 
@@ -261,6 +303,16 @@ mod tests {
     }
 
     #[test]
+    fn what_expires_uncommitted_has_to_be_recorded_and_nothing_below_the_position() {
+        let mut account = account();
+        account.stands_at(3, true);
+        account.expire(4, true);
+        account.stands_at(3, true);
+        assert!(account.is_in(&[]).is_err() && account.is_in(&record(3..4, Cause::Retention)).is_ok());
+        assert!(account.explains(&record(2..4, Cause::Retention)).is_err());
+    }
+
+    #[test]
     fn a_restart_excuses_only_uncommitted_messages_that_are_out_of_reach() {
         let mut account = account();
         account.forget(3);
@@ -272,8 +324,8 @@ mod tests {
     }
 
     #[test]
-    fn a_pull_a_reset_and_a_dismissal_end_a_miss() {
-        let endings: [fn(&mut Account); 3] = [|it| assert!(it.hand(4)), |it| it.reset(4), |it| it.dismiss(4..5)];
+    fn a_pull_and_a_dismissal_end_a_miss() {
+        let endings: [fn(&mut Account); 2] = [|it| assert!(it.hand(4)), |it| it.dismiss(4..5)];
         for end in endings {
             let mut account = account();
             account.miss(0..5, Cause::Seek);

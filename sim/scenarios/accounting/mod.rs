@@ -18,7 +18,7 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 pub(crate) use self::account::{NO_FALSE_MISS, NO_SKIP, ONE_POSITION, RECORDED};
 use super::{Scenario, Subject};
 use crate::draft::Draft;
-use crate::plan::BUCKET_HOURS;
+use crate::plan::{BUCKET_HOURS, KEEP_UNREAD};
 
 pub const SUBJECT: Subject = Subject {
     name: "accounting",
@@ -69,5 +69,6 @@ fn common(d: &mut Draft) -> &mut Draft {
     d.draw("flushIntervalCommitLog", &[500, 2_000, 10_000]).draw("flushConsumerOffsetInterval", &[100, 1_000, 5_000]);
     d.draw("accessMessageInMemoryMaxRatio", &[0, 0, 40]);
     d.set("mappedFileSizeCommitLog", 16_384).set("cleanResourceInterval", 1_000);
+    d.draw(KEEP_UNREAD, &[false, false, true]);
     d.set("fileReservedTime", 1).set("deleteWhen", every_hour.join(";"))
 }

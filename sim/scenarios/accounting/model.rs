@@ -59,7 +59,10 @@ impl Group {
         match self.member.kind {
             Kind::Receiving => self.account(queue).strand(),
             Kind::Broadcasting | Kind::OldBroadcasting => {}
-            _ => self.account(queue).miss(0..u64::MAX, Cause::RemovedQueue),
+            _ => {
+                self.account(queue).doubt(0..u64::MAX);
+                self.account(queue).miss(0..u64::MAX, Cause::RemovedQueue);
+            }
         }
     }
 
@@ -189,8 +192,12 @@ impl Model {
             self.note_lazy_change();
         }
         self.ranges.entry(queue).and_modify(|range| range.start = range.start.max(first));
+        let keeps_unread = self.stage.plan.settings.get(crate::plan::KEEP_UNREAD).is_none_or(|value| value == "true");
         for group in &mut self.groups {
             let is_recorded = !group.member.kind.is_broadcasting();
+            if keeps_unread && is_recorded {
+                group.blame(queue, group.accounts[&queue].loses_nothing_below(first))?;
+            }
             group.account(queue).expire(first, is_recorded);
         }
         Ok(())

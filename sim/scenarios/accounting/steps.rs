@@ -245,6 +245,10 @@ impl Model {
     async fn jump(&mut self, index: usize) -> Verdict {
         let (queue, passed) = self.pass_new_messages(index).await?;
         if !self.groups[index].member.kind.is_push() {
+            // The member drops what it has fetched and not committed, which a successor would have got again.
+            let query = requests::query_offset(&self.groups[index].member.group, TOPIC, queue.id, true);
+            let unfinished = self.offset(queue.broker, query).await?.max(self.ranges[&queue].start);
+            self.groups[index].account(queue).miss_unfinished(unfinished..passed.start, Cause::Seek);
             self.groups[index].account(queue).miss(passed.clone(), Cause::Seek);
             self.note_lazy_change();
             let first = self.pull(index, queue, 32).await?.map(|got| got.first().map(|it| it.offset));
@@ -325,9 +329,26 @@ impl Model {
         }
         self.note_lazy_change();
         if self.groups[index].member.is_running() {
+            self.commit_while_hung(index).await?;
             self.catch_up(index).await?;
         }
         Ok(())
+    }
+
+    /// After a reset, a pull consumer fetches ahead while its application hangs, and its timer commits the old offset.
+    async fn commit_while_hung(&mut self, index: usize) -> Verdict {
+        let queue = self.any_queue();
+        let member = &self.groups[index].member;
+        let Some(old) = member.cursors.get(&queue).map(|cursor| cursor.commit).filter(|_| member.kind.seeks()) else {
+            return Ok(());
+        };
+        self.groups[index].member.heartbeat(queue.broker).await?;
+        for _ in 0..2 {
+            self.pull(index, queue, 1).await?;
+        }
+        self.groups[index].member.cursors.entry(queue).and_modify(|cursor| cursor.commit = old);
+        self.groups[index].member.commit(queue).await?;
+        self.audit(index).await
     }
 
     /// Removes the topic's last queue, with messages in it, or adds it.

@@ -89,6 +89,9 @@ async fn new_group(world: World, plan: Arc<Plan>) -> Verdict {
     let port = stage.cluster().brokers[1];
     caller.call(port, make_topic(TOPIC)).await;
     caller.fill(2).await?;
+    // A topic's first group would get the old messages.
+    caller.insist(requests::make_group("earlier")).await?;
+    caller.insist(requests::commit("earlier", TOPIC, 0, 0)).await?;
     world.sleep(2 * SECOND).await;
 
     let mut sdk = Sdk::new(&world, stage.clients.admin, "consumer", &[port]);

@@ -15,7 +15,7 @@ use crate::faults::{DataFault, DiskFault, Fault, ProcessFault};
 use crate::kit::replication::calm::configure;
 use crate::kit::replication::slaves::{in_sync, started};
 use crate::kit::script::{MASTER, at_step, kill, power_cut};
-use crate::plan::{Plan, broker_name};
+use crate::plan::{KEEP_UNREAD, Plan, broker_name};
 use crate::replicas::log_index::segments;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -73,7 +73,7 @@ pub const RETENTION: Scenario = Scenario {
             promoted; acks and leases hold",
     draft: |d| {
         d.lan().usual().slaves(0..=1).set("mappedFileSizeCommitLog", 16 << 10);
-        d.set("cleanResourceInterval", 1_000).set("fileReservedTime", 1);
+        d.set("cleanResourceInterval", 1_000).set("fileReservedTime", 1).set(KEEP_UNREAD, false);
         let mut random = d.random("faults");
         let machine = broker_name(0);
         // After the change of `deleteWhen`, whose save removes a file too.

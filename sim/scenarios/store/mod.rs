@@ -14,6 +14,7 @@ mod stalls;
 pub(crate) mod store_crash;
 mod store_damaged;
 mod upkeep;
+mod waiting;
 
 use super::Subject;
 
@@ -51,6 +52,7 @@ pub const SUBJECT: Subject = Subject {
         (disks::FAILED_SYNC, 3),
         (disks::FULL, 1),
         (retention::RULES, 4),
+        (waiting::STOPPED_GROUP, 6),
         (small_disk::TOO_SMALL, 1),
         (small_disk::LONG_LEVEL, 1),
         (small_disk::DUE_AT_START, 1),

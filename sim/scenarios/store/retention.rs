@@ -16,7 +16,7 @@ use crate::client::requests;
 use crate::disk::{DriveSettings, disk_of};
 use crate::kit::operator::{Operator, Request};
 use crate::ledger::NEEDLESS;
-use crate::plan::Plan;
+use crate::plan::{KEEP_UNREAD, Plan};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -34,7 +34,7 @@ pub const RULES: Scenario = Scenario {
         d.set("mappedFileSizeConsumeQueue", 100).draw("cleanFileForciblyEnable", &[true, false]);
         d.draw("fileReservedTime", &[1, 2, 5]).draw("deleteWhen", &["04", "00;13", "23"]);
         d.draw("diskMaxUsedSpaceRatio", &[50, 65]).draw("diskSpaceCleanForciblyRatio", &[70, 78]);
-        d.draw("diskSpaceWarningLevelRatio", &[82, 90]);
+        d.draw("diskSpaceWarningLevelRatio", &[82, 90]).set(KEEP_UNREAD, false);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };

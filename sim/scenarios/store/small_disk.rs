@@ -20,7 +20,7 @@ use crate::inspect::only_oldest_expire;
 use crate::judge::promised;
 use crate::kit::replication::slaves::{COPIED, ask};
 use crate::kit::transactions::halves::waiting;
-use crate::plan::{Plan, Send};
+use crate::plan::{KEEP_UNREAD, Plan, Send};
 use crate::replicas::logs_become_equal;
 use crate::routes::routes_are_true;
 use crate::scenarios::Scenario;
@@ -58,7 +58,7 @@ pub const LONG_LEVEL: Scenario = Scenario {
     mark: "a master deleted its oldest segment",
     story: "forced cleaning takes the files in which messages wait in a level of 100 hours; they come all the same",
     draft: |d| {
-        d.set("cleanFileForciblyEnable", true).set("messageDelayLevel", "1s 5s 10s 100h");
+        d.set("cleanFileForciblyEnable", true).set(KEEP_UNREAD, false).set("messageDelayLevel", "1s 5s 10s 100h");
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
         d.producers(1..=1, 700..=900, &[400]).sizes(200..=2_000);
     },
@@ -71,7 +71,7 @@ pub const DUE_AT_START: Scenario = Scenario {
     mark: "a master deleted its oldest segment",
     story: "a broker starts on a nearly full disk, and its oldest file has timed messages that are due; they come, and it makes room",
     draft: |d| {
-        d.set("cleanFileForciblyEnable", true).flush(&[SyncFlush]);
+        d.set("cleanFileForciblyEnable", true).set(KEEP_UNREAD, false).flush(&[SyncFlush]);
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
         d.producers(1..=1, 400..=500, &[20]).sizes(200..=2_000);
     },
@@ -84,7 +84,7 @@ pub const FAST_LOG: Scenario = Scenario {
     mark: "a master deleted its oldest segment",
     story: "the log passes through the disk several times while a few timed messages wait for an hour; sends go on, and they come",
     draft: |d| {
-        d.set("cleanFileForciblyEnable", true);
+        d.set("cleanFileForciblyEnable", true).set(KEEP_UNREAD, false);
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
         d.producers(1..=1, 600..=700, &[300]).sizes(2_000..=3_000);
     },

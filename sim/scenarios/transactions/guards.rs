@@ -55,6 +55,23 @@ pub const GUARDS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// With default settings, no transaction is given up.
+pub const PATIENCE: Scenario = Scenario {
+    name: "transaction_patience",
+    mark: "an overdue transaction stayed open",
+    story: "a producer cannot decide for longer than the retention time; it is asked less often, and its commit counts in the end",
+    draft: |d| {
+        d.lan().set("transactionTimeOut", 1_000).set("transactionCheckInterval", 1_000).set("fileReservedTime", 0);
+        d.aimed_fault(0..=1, "overdue", &[Moment::Step("overdue".to_owned())], crash);
+        d.each_fault(|timed| {
+            timed.at_us = 0;
+            timed.after.iter_mut().for_each(|trigger| (trigger.nth, trigger.delay_us) = (1, 0));
+        });
+    },
+    play: |world, plan| async move { Script::start(&world, &plan).await.late_commit().await }.boxed_local(),
+};
+
+const NEVER_GIVEN_UP: &str = "an undecided transaction stays open";
 const REFUSED: &str = "transaction requests get the documented response";
 const ABANDONED: &str = "abandoned";
 /// Where the broker may crash.
@@ -67,11 +84,7 @@ struct Script {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let cluster = Cluster::start(&world, &plan).await;
-    world.disk(cluster.brokers[0]).make_steady();
-    let remote = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0])));
-    begin_faults(&world, &plan);
-    let mut script = Script { cluster, remote, random: world.random("script") };
+    let mut script = Script::start(&world, &plan).await;
     script.first_decision_stands().await?;
     script.retried_half_is_one_transaction().await?;
     script.immunity_ends().await?;
@@ -81,6 +94,35 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 impl Script {
+    async fn start(world: &World, plan: &Arc<Plan>) -> Script {
+        let cluster = Cluster::start(world, plan).await;
+        world.disk(cluster.brokers[0]).make_steady();
+        let remote = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0])));
+        begin_faults(world, plan);
+        Script { cluster, remote, random: world.random("script") }
+    }
+
+    async fn late_commit(&mut self) -> Verdict {
+        let world = self.cluster.world.clone();
+        let database = Database::default();
+        let seller = Seller::new(&self.cluster, "seller", &database, Habits::default());
+        seller.run(0);
+        let half = self.prepare_as(seller.begin(), None).await?;
+        world.sleep(Duration::from_secs(30)).await;
+        self.step("overdue").await?;
+        // A full pace would make over 80 back-checks.
+        world.sleep(Duration::from_secs(60)).await;
+        let mut log = LogReader::cached(&self.cluster.config);
+        log.read_on(&world.disk(self.cluster.brokers[0]))?;
+        let checks = log.account.transactions.first().map_or(0, |it| it.checks.len());
+        if !(17..=30).contains(&checks) {
+            return Err(Violation::new(NEVER_GIVEN_UP, format!("{} has had {checks} back-checks", half.message)));
+        }
+        seller.decide(half.message, true);
+        world.sleep(Duration::from_secs(12)).await;
+        self.has_commits(&half, 1)
+    }
+
     async fn first_decision_stands(&mut self) -> Verdict {
         for (first, other) in [(COMMIT, ROLLBACK), (ROLLBACK, COMMIT)] {
             let half = self.prepare(None).await?;

@@ -22,5 +22,6 @@ pub const SUBJECT: Subject = Subject {
         (decisions::LIBRARY, 3),
         (decisions::SWARM, 5),
         (guards::GUARDS, 5),
+        (guards::PATIENCE, 4),
     ],
 };

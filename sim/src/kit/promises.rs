@@ -9,3 +9,6 @@ pub const UNTOUCHED: &str = "a store of another history is refused and keeps wha
 /// that requests automatic renewal. The scenario `pop_renewal` checks that with a tolerance of 200 ms, and
 /// `failover_leases` with about 1 s.
 pub(crate) const RENEWED: &str = "a renewed lease lasts as long as its consumer has the message";
+
+/// The checker that retention deletes no message that a group has yet to get (INV-RET-3).
+pub(crate) const OWED_KEPT: &str = "retention keeps what a group is owed";

@@ -95,7 +95,7 @@ impl Tables {
         }
     }
 
-    /// Records the messages that were deleted before their groups were handed them. Call it after each deletion in the
+    /// Records the messages that were deleted before their groups had finished them. Call it after each deletion in the
     /// log or the bucket. Locks the offsets for one queue at a time.
     pub(crate) fn note_losses(&self, store: &Store) {
         if !self.is_master() {
@@ -133,9 +133,7 @@ impl Tables {
             None => Vec::from_iter(self.offsets().topics_of(group).cloned()),
         };
         // A broadcasting group does not use the offsets that a reset has stored for it.
-        let broadcasts =
-            |topic| self.groups().start_of(group, topic).is_some_and(|it| it.readers == Readers::Broadcasting);
-        let topics = topics.iter().filter(|topic| !is_internal_topic(topic) && !broadcasts(topic));
+        let topics = topics.iter().filter(|topic| !is_internal_topic(topic) && !self.broadcasts(group, topic));
         for topic in topics.filter_map(|topic| self.topic_directory.get(topic)) {
             let ids = Vec::from_iter(self.offsets().offsets(group, topic.name()).map(|(id, _)| id));
             let messages: i64 = ids.into_iter().map(|id| self.account_queue(store, group, &topic, id, out)).sum();
@@ -144,6 +142,10 @@ impl Tables {
             }
         }
         deleted
+    }
+
+    pub(super) fn broadcasts(&self, group: &str, topic: &str) -> bool {
+        self.groups().start_of(group, topic).is_some_and(|it| it.readers == Readers::Broadcasting)
     }
 
     fn account_queue(&self, store: &Store, group: &str, topic: &TopicView, id: i32, out: &mut Vec<Effect>) -> i64 {

@@ -11,6 +11,7 @@
 //! Each part is shared through an `Arc`. No lock is held across an await.
 
 mod accounts;
+mod unread;
 mod change_record;
 mod cold_reads;
 mod flusher;

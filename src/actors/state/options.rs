@@ -60,6 +60,7 @@ pub(crate) fn checked_retention_policy(
     let mut warnings = Vec::new();
     let mut policy = RetentionPolicy::new(&settings, &mut warnings);
     policy.enough_bytes = extra.enough_free_bytes();
+    policy.keeps_unread = extra.keep_unread_messages;
     (policy, warnings)
 }
 

@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::ops::Range as Offsets;
 
 use anyhow::{Context, Result};
-use clap::ValueEnum;
 use futures::future::join_all;
-use rangemap::{RangeMap, RangeSet};
-use serde::{Deserialize, Serialize};
+use rangemap::RangeSet;
 
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
 use crate::admin::unfinished::Progress;
 use crate::admin::{Cluster, Failure};
 use crate::client::{Error, MessageQueue, Received};
+pub use crate::proto::body::dead_letters::State;
+use crate::proto::body::dead_letters::{StateChange, States};
 use crate::proto::message::names::marks_topic;
 use crate::proto::message::system::TOOLS_GROUP;
 use crate::proto::remoting::response;
@@ -25,15 +25,6 @@ use crate::proto::remoting::response;
 const RANGES_MAX: usize = 1024;
 /// The most marks that are stored at once, and so share an fsync.
 const MARKS_IN_FLIGHT: usize = 32;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
-#[serde(rename_all = "lowercase")]
-pub enum State {
-    /// Neither redriven nor discarded
-    Open,
-    Redriven,
-    Discarded,
-}
 
 impl State {
     pub fn name(self) -> &'static str {
@@ -45,20 +36,11 @@ impl State {
     }
 }
 
-/// A mark: the body of a message in the marks' topic.
-#[derive(Serialize, Deserialize)]
-struct StateChange {
-    queue: i32,
-    state: State,
-    /// Offset ranges, each with an exclusive end.
-    offsets: Vec<(i64, i64)>,
-}
-
 /// A queue of dead letters, with the state of each.
 #[derive(Clone, Debug)]
 pub struct DeadQueue {
     pub queue: MessageQueue,
-    states: RangeMap<i64, State>,
+    states: States,
 }
 
 impl DeadQueue {
@@ -71,25 +53,16 @@ impl DeadQueue {
         stored: Offsets<i64>,
         has_marks: bool,
     ) -> Result<DeadQueue> {
-        let mut dead = DeadQueue { queue, states: RangeMap::new() };
         if stored.is_empty() {
-            return Ok(dead);
+            return Ok(DeadQueue { states: States::new(queue.queue_id, stored, 0), queue });
         }
-        let mut set = |offsets: Offsets<i64>, state| {
-            let offsets = offsets.start.max(stored.start)..offsets.end.min(stored.end);
-            if !offsets.is_empty() {
-                dead.states.insert(offsets, state);
-            }
-        };
-        set(stored.clone(), State::Open);
-        // Up to 0.2.0, this offset was the only mark.
-        set(0..cluster.admin.committed(TOOLS_GROUP, &dead.queue).await?.unwrap_or(0), State::Redriven);
+        let redriven_to = cluster.admin.committed(TOOLS_GROUP, &queue).await?.unwrap_or(0);
+        let mut dead = DeadQueue { states: States::new(queue.queue_id, stored.clone(), redriven_to), queue };
         let marks = MessageQueue { topic: marks_topic(group), queue_id: 0, ..dead.queue.clone() };
         let end = if has_marks { cluster.admin.max_offset(&marks).await? } else { 0 };
         if end == 0 {
             return Ok(dead);
         }
-        // Marks that are older than the first letter are those of a deleted topic, or of letters that have expired.
         let first = match cluster.admin.log_offset(&dead.queue, stored.start).await {
             Err(Error::Refused { .. }) => None,
             first => first?,
@@ -97,25 +70,20 @@ impl DeadQueue {
         let all = Range { from: cluster.admin.min_offset(&marks).await?, to: end, queue: marks };
         let mut merge = Merge::all(cluster, &marks_topic(group), vec![all]).await?;
         while let Some(message) = merge.next().await? {
-            let change = serde_json::from_slice::<StateChange>(&message.unpacked().body).ok();
-            let counts =
-                |change: &StateChange| change.queue == dead.queue.queue_id && Some(message.physical_offset) > first;
-            if let Some(StateChange { state, offsets, .. }) = change.filter(counts) {
-                for (from, to) in offsets {
-                    set(from..to, state);
-                }
+            if Some(message.physical_offset) > first {
+                dead.states.apply(&message.unpacked().body);
             }
         }
         Ok(dead)
     }
 
     pub fn state_of(&self, offset: i64) -> Option<State> {
-        self.states.get(&offset).copied()
+        self.states.by_offset.get(&offset).copied()
     }
 
     /// The offsets of the letters in these states, in order.
     pub fn offsets<'a>(&'a self, states: &'a [State]) -> impl Iterator<Item = Offsets<i64>> + 'a {
-        self.states.iter().filter(|(_, state)| states.contains(state)).map(|(offsets, _)| offsets.clone())
+        self.states.by_offset.iter().filter(|(_, state)| states.contains(state)).map(|(offsets, _)| offsets.clone())
     }
 
     pub fn count(&self, state: State) -> i64 {

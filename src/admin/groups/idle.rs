@@ -42,7 +42,7 @@ pub fn idle_time(text: &str) -> Result<i64, String> {
     ms.ok_or_else(|| format!("`{text}` is not a duration with a unit; write `12h` or `30d`"))
 }
 
-/// Lists the groups that have been idle for `for_ms`. Fails unless every replica group has a master that reports idle
+/// Lists the groups that have been idle for `for_ms`, and are not paused. Fails unless every replica group has a master that reports idle
 /// times.
 async fn idle_groups(cluster: &Cluster, for_ms: i64, names: &NameRange<'_>) -> Result<Vec<IdleGroup>> {
     let brokers = cluster.every_group_despite_partial().await?;
@@ -63,6 +63,10 @@ async fn idle_groups(cluster: &Cluster, for_ms: i64, names: &NameRange<'_>) -> R
     }
     let row = |(group, parts): (String, Vec<GroupSummary>)| {
         let idle_ms = parts.iter().filter_map(|part| part.idle_ms).min().filter(|ms| *ms >= for_ms)?;
+        if parts.iter().any(|part| part.is_paused) {
+            note!(cluster, "note: group {group} was passed over: it is paused");
+            return None;
+        }
         let topics = own_topics(&group, parts.iter().flat_map(|part| &part.topics));
         Some(IdleGroup { group, idle_ms, idle: span(idle_ms), topics, lag: parts.iter().map(|part| part.lag).sum() })
     };

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::copy::missing;
 use super::journal::{FILE_BYTES_MAX, Journal, Ordered, Stage};
-use super::pause::readers::{Readers, warn_of_locked_topics};
+use super::pause::readers::Readers;
 use super::remaining::{Patience, rest_after};
 use super::rules::{named, objections};
 use super::side::Side;
@@ -269,11 +269,8 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
     };
     let mut ordered: BTreeSet<String> = open.iter().copied().filter(has_keys).cloned().collect();
     let readers = Readers::of(cluster, std::slice::from_ref(&old.broker), &open).await?;
-    let locked = named(readers.ordered_topics.difference(&ordered));
-    if args.ordered == Some(Ordered::Pause) {
+    if args.ordered != Some(Ordered::Ignore) {
         ordered.extend(readers.ordered_topics.iter().cloned());
-    } else if args.ordered.is_none() {
-        warn_of_locked_topics(cluster, &locked);
     }
     // A replica group that the pause leaves out would take sends while the keys move.
     let pauses = args.ordered == Some(Ordered::Pause) && !ordered.is_empty();

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use futures::future::join_all;
 
 use super::order::{is_ordered, store_lists};
-use crate::admin::moving::pause::readers::{Readers, warn_of_locked_topics};
+use crate::admin::moving::pause::readers::Readers;
 use crate::admin::moving::pause::stored::StoredTopic;
 use crate::admin::moving::{Ordered, named, pause};
 use crate::admin::text::seconds;
@@ -18,7 +19,7 @@ use crate::client::Error;
 use crate::env::Canary;
 use crate::maps::CollectMap;
 use crate::proto::body::permission::{WRITE, is_writable};
-use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData};
+use crate::proto::body::{BrokerData, TopicConfig, TopicRouteData, TopicStatsTable};
 use crate::proto::key_queues::{self, KeyQueues};
 
 #[derive(Clone, Debug, Default, Args)]
@@ -33,7 +34,8 @@ pub struct OrderedArgs {
     /// With `--ordered pause`: do not wait for this group; repeatable
     #[arg(long, value_name = "GROUP", requires = "ordered")]
     pub ignore_group: Vec<String>,
-    /// Without `ordered`, a move of keys is an error instead of a warning.
+    /// Without `ordered`, no keys move, not even those of an empty topic. A broker that cannot say whether a group consumes
+    /// a changed topic in order is an error too.
     #[arg(skip)]
     pub is_strict: bool,
 }
@@ -166,7 +168,7 @@ pub struct KeyPlan {
 }
 
 impl KeyPlan {
-    /// Plans the changes of key queues, and warns of keys that would move without a pause. It changes nothing.
+    /// Plans the changes of key queues, and refuses to move keys without `--ordered`. It changes nothing.
     pub async fn of(
         cluster: &Cluster,
         mut desired: BTreeMap<String, DesiredTopic>,
@@ -180,9 +182,6 @@ impl KeyPlan {
             return Ok(KeyPlan::default());
         }
         let plan = at_all_brokers(cluster, async |all| Box::pin(KeyPlan::survey(all, desired, args)).await).await?;
-        if args.ordered.is_none() && args.is_strict {
-            refuse_moves(&named(plan.moves.iter().filter(|it| it.moves_keys()).map(|it| &it.topic)))?;
-        }
         plan.warn_of_effects(cluster);
         Ok(plan)
     }
@@ -210,6 +209,10 @@ impl KeyPlan {
         if !ordered.is_empty() {
             plan.moves = moves_of(cluster, ordered, &stored, args).await?;
         }
+        if args.ordered.is_none() {
+            let moving = plan.moves.iter().filter(|it| it.moves_keys()).map(|it| it.topic.clone());
+            refuse_moves(cluster, moving.collect(), args).await?;
+        }
         let awaited = plan.paused().into_iter().filter(|it| args.pauses() && !it.has_reopened);
         let awaited = Vec::from_iter(awaited.map(|it| &it.topic));
         if let Some(objection) = Readers::of(cluster, &brokers, &awaited).await?.objection(&awaited, &args.ignore_group)
@@ -230,13 +233,6 @@ impl KeyPlan {
                 );
             }
             return;
-        }
-        let moving = named(self.moving().filter(|it| it.moves_keys()).map(|it| &it.topic));
-        if !moving.is_empty() {
-            note!(
-                cluster,
-                "warning: the keys of {moving} move to other queues, so their messages can overtake once; `--ordered pause` prevents that"
-            );
         }
         let leaves_out = |it: &&Move| {
             it.desired.list.is_none()
@@ -319,15 +315,40 @@ impl KeyPlan {
     }
 }
 
-fn refuse_moves(topics: &str) -> Result<(), Failure> {
-    if topics.is_empty() {
+/// Refuses to move the keys of these topics, unless they have no message that a newer one could overtake.
+async fn refuse_moves(cluster: &Cluster, topics: BTreeSet<String>, args: &OrderedArgs) -> Result<(), Failure> {
+    let mut used = Vec::new();
+    for topic in topics {
+        if args.is_strict || !is_empty(cluster, &topic).await {
+            used.push(topic);
+        }
+    }
+    if used.is_empty() {
         return Ok(());
     }
-    let failure = Failure::refused(format!("nothing was changed: the keys of {topics} would move to other queues"));
-    Err(failure.hint(
-        "`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once; with the Helm \
-         chart, set the value `movingKeys`",
+    let what = format!("nothing was changed: the keys of {} would move to other queues", named(&used));
+    Err(Failure::refused(what).hint(
+        "`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once; if this command \
+         has no such flag, run `metaq topic update` first; with the Helm chart, set the value `movingKeys`",
     ))
+}
+
+/// Whether all brokers of the topic, in any cluster, say that they have none of its messages.
+async fn is_empty(cluster: &Cluster, topic: &str) -> bool {
+    let Some(route) = whole_route(cluster, topic).await else { return false };
+    let is_empty = |stats: TopicStatsTable| stats.offset_table.values().all(|it| it.min_offset >= it.max_offset);
+    let stats = join_all(route.broker_datas.iter().map(|it| cluster.admin.topic_stats_on(it, topic))).await;
+    stats.into_iter().all(|stats| stats.is_ok_and(is_empty))
+}
+
+/// The topic's route in all clusters, from the first NameServer that responds.
+async fn whole_route(cluster: &Cluster, topic: &str) -> Option<TopicRouteData> {
+    for nameserver in &cluster.admin.awaited_nameservers() {
+        if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {
+            return whole.map(TopicRouteData::without_standbys);
+        }
+    }
+    None
 }
 
 /// Runs `work` without the `--broker` restriction, because key queues concern all brokers of their topic.
@@ -378,11 +399,10 @@ async fn mark_keyed(
         if !others.is_empty() {
             note!(cluster, "note: not paused, because no connected group consumes them in order: {others}");
         }
-    } else if args.ordered.is_none() && args.is_strict {
-        refuse_moves(&named(Readers::of(cluster, brokers, &changed).await?.ordered_topics))?;
     } else if args.ordered.is_none() {
-        let locked = named(Readers::of(cluster, brokers, &changed).await.unwrap_or_default().ordered_topics);
-        warn_of_locked_topics(cluster, &locked);
+        let readers = Readers::of(cluster, brokers, &changed).await;
+        let readers = if args.is_strict { readers? } else { readers.unwrap_or_default() };
+        refuse_moves(cluster, readers.ordered_topics, args).await?;
     }
     for (_, it) in desired.iter_mut().filter(|(topic, _)| keyed.contains(*topic)) {
         it.was_ordered = true;
@@ -471,15 +491,8 @@ async fn drained(
 /// Whether the topic also exists outside the selected cluster. Key queues with only this cluster's brokers would then
 /// keep all keys away from the other's.
 async fn is_in_other_clusters(cluster: &Cluster, topic: &str, own: &TopicRouteData) -> bool {
-    if !cluster.is_narrowed() {
-        return false;
-    }
-    for nameserver in &cluster.admin.awaited_nameservers() {
-        if let Ok(whole) = cluster.admin.route_at(nameserver, topic).await {
-            return whole.is_some_and(|whole| whole.without_standbys().broker_datas.len() > own.broker_datas.len());
-        }
-    }
-    false
+    cluster.is_narrowed()
+        && whole_route(cluster, topic).await.is_some_and(|whole| whole.broker_datas.len() > own.broker_datas.len())
 }
 
 #[cfg(test)]

@@ -82,7 +82,7 @@ pub struct Member {
     pub(crate) is_secondary: bool,
     consume_type: ConsumeType,
     broadcasts: bool,
-    is_of_library: bool,
+    pub(crate) is_of_library: bool,
     /// For each topic, whether the member was last seen to pull or to use POP.
     ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
@@ -221,7 +221,7 @@ impl ConsumerGroups {
             is_secondary,
             consume_type: data.consume_type,
             broadcasts: false,
-            is_of_library: is_library_id(client),
+            is_of_library: data.metaq_library,
             ways: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
             fingerprint: 0,
@@ -541,13 +541,6 @@ impl Group {
             out.push(Effect::NotifyIdsChanged { group: name.clone(), connections });
         }
     }
-}
-
-/// Whether a client id is one that metaq's library makes: an address, an `@` and 16 hexadecimal digits. Nothing else in
-/// the heartbeats of its released versions tells them from Java's.
-pub(crate) fn is_library_id(client: &str) -> bool {
-    let is_hex = |instance: &str| instance.len() == 16 && instance.bytes().all(|it| it.is_ascii_hexdigit());
-    client.split_once('@').is_some_and(|(_, instance)| is_hex(instance))
 }
 
 /// Formats subscriptions as canonical text, with topics and tags sorted. Retry topics are left out, because the

@@ -382,7 +382,7 @@ fn a_heartbeat_tells_which_kind_of_consumer_a_member_is() {
 
     for (client, model, kind, reader, is_foreign_push) in [
         ("10.0.0.1@0123456789abcdef", Clustering, ConsumePassively, Reader::SeekingPush, false),
-        ("10.0.0.1@4711", Clustering, ConsumePassively, Reader::Push, true),
+        ("10.0.0.1@1234567890123456", Clustering, ConsumePassively, Reader::Push, true),
         ("10.0.0.1@4711#12345678901", Clustering, ConsumePassively, Reader::Push, true),
         ("10.0.0.1@4711", Clustering, ConsumeActively, Reader::Pull, false),
         ("10.0.0.1@4711", Broadcasting, ConsumeActively, Reader::Broadcasting, false),
@@ -390,6 +390,7 @@ fn a_heartbeat_tells_which_kind_of_consumer_a_member_is() {
         let mut data = consumer(client, &[("t", "*", 1)]);
         data.consumer_data_set[0].message_model = model;
         data.consumer_data_set[0].consume_type = kind;
+        data.consumer_data_set[0].metaq_library = reader == Reader::SeekingPush;
         let mut broker = broker();
         broker.beat(1, &data, 0);
 

@@ -216,9 +216,37 @@ impl GroupTable {
         if !may_create || names::validate_group(group).is_err() || self.groups.len() >= self.rules.groups_max {
             return None;
         }
-        let created = self.put(SubscriptionGroupConfig::new(group), BTreeMap::new());
+        let history = GroupHistory { is_implicit: !system::is_system_group(group), ..GroupHistory::default() };
+        let config = SubscriptionGroupConfig::new(group);
+        let created = self.put_row(GroupEntry { config, forbidden: BTreeMap::new(), history });
         self.changed(wall, out);
         Some(created)
+    }
+
+    /// Takes another master's settings for a group that is missing here, or whose settings nobody has set.
+    pub(crate) fn adopt(&mut self, config: SubscriptionGroupConfig, wall: Millis, out: &mut Vec<Effect>) {
+        let mut entry = match self.groups.get(config.group_name.as_str()) {
+            Some(view) if view.history.is_implicit => GroupEntry { config, ..view.entry() },
+            None if self.groups.len() < self.rules.groups_max => {
+                GroupEntry { config, forbidden: BTreeMap::new(), history: GroupHistory::default() }
+            }
+            _ => return,
+        };
+        crate::sometimes!("a new master took over a group's pause or rate");
+        entry.history.is_implicit = false;
+        self.put_row(entry);
+        self.changed(wall, out);
+    }
+
+    /// Makes a group orderly, unless somebody has set its settings.
+    pub(crate) fn make_orderly(&mut self, group: &str, wall: Millis, out: &mut Vec<Effect>) {
+        let Some(view) = self.groups.get(group).filter(|view| view.history.is_implicit) else { return };
+        crate::sometimes!("a group became orderly in an ordered topic");
+        let mut entry = view.entry();
+        entry.config.consume_message_orderly = true;
+        entry.history.is_implicit = false;
+        self.put_row(entry);
+        self.changed(wall, out);
     }
 
     /// Handles UPDATE_AND_CREATE_SUBSCRIPTIONGROUP and its list form: all updates take effect or none does. Each
@@ -282,7 +310,7 @@ impl GroupTable {
             if current.is_none_or(|found| found.config.attributes != config.attributes) {
                 start::check_policy(&config, wall)?;
             }
-            if current.is_none_or(|found| found.config != config) {
+            if current.is_none_or(|found| found.config != config || found.history.is_implicit) {
                 new.push(config);
             }
         }
@@ -298,7 +326,9 @@ impl GroupTable {
                     .get(config.group_name.as_str())
                     .map(|found| found.forbidden.clone())
                     .unwrap_or_default();
-                self.put(config, forbidden);
+                let history = self.groups.get(config.group_name.as_str()).map(|found| found.history.clone());
+                let history = GroupHistory { is_implicit: false, ..history.unwrap_or_default() };
+                self.put_row(GroupEntry { config, forbidden, history });
             }
             self.changed(wall, out);
         }

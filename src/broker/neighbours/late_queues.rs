@@ -9,11 +9,12 @@
 //! derives first offsets from the groups' start positions (the times from which they must get every message) that it
 //! has missed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::broker::throttle::Limit;
 use crate::env::Millis;
-use crate::proto::body::ConsumerOffsetSerializeWrapper;
+use crate::proto::body::{ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig};
 use crate::proto::marks::Row;
 use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
 use crate::proto::message::system::is_system_group;
@@ -123,11 +124,23 @@ impl LateQueues {
     }
 }
 
+fn awaits_deletion(neighbour: &Listed, row: &Row) -> bool {
+    neighbour.pending_changes().iter().any(|pending| pending.row == *row && pending.deletion.is_some())
+}
+
+/// Those of another replica group's consumer groups that are paused or have a rate.
+pub(crate) fn limited_groups(
+    neighbour: &Listed,
+    groups: BTreeMap<String, SubscriptionGroupConfig>,
+) -> Vec<SubscriptionGroupConfig> {
+    let limited = groups.into_values().filter(|config| Limit::of(config).is_set());
+    limited.filter(|config| !awaits_deletion(neighbour, &Row::Group(config.group_name.clone()))).collect()
+}
+
 /// The pairs of topic and consumer group in another replica group's offset table. Leaves out topics and consumer groups
 /// that were deleted in the cluster, but whose deletion that replica group has not applied yet.
 pub(crate) fn consumers(neighbour: &Listed, table: &ConsumerOffsetSerializeWrapper) -> Vec<(String, String)> {
-    let is_deleted =
-        |row: Row| neighbour.pending_changes().iter().any(|pending| pending.row == row && pending.deletion.is_some());
+    let is_deleted = |row: Row| awaits_deletion(neighbour, &row);
     let consumed = table.offset_table.iter().filter(|(_, queues)| queues.values().any(|offset| *offset >= 0));
     let pairs = consumed.filter_map(|(key, _)| key.split_once('@')).filter(|(topic, group)| {
         // A broadcasting consumer's offsets have a key with a second `@`, which ends up in `group` here. Skip them.

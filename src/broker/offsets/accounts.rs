@@ -98,7 +98,7 @@ impl OffsetTable {
         }
         let reuse = position.account.as_ref().and_then(|account| account.reuse.as_ref());
         let is_doubtful = |reuse: &Reuse| {
-            reuse.limit(visit, offset).is_some_and(|limit| offset > limit) || reuse.awaits_heartbeat(visit, offset)
+            reuse.limit(visit).is_some_and(|limit| offset > limit) || reuse.awaits_heartbeat(visit, offset)
         };
         if reuse.is_some_and(is_doubtful) {
             around.is_told = self.marks.told.iter().rev().any(|(connection, told, queue)| {
@@ -165,6 +165,11 @@ impl OffsetTable {
         let TakeOver { may_reuse, may_lack_retries, slaves_serve, is_log_empty, end_of, broadcasts, now, wall } =
             take_over;
         self.log_began = is_log_empty.then_some(wall);
+        if may_reuse && !is_log_empty {
+            // After an election that is known to have lost messages, stopped consumers are awaited too.
+            let awaited_ms = if may_lack_retries { reuse::KEPT_MS } else { reuse::RETURN_MS };
+            self.outlived = wall..wall.plus(awaited_ms as i64);
+        }
         let mut has_marks = false;
         for (group, topics) in self.groups.iter_mut().filter(|(group, _)| is_accounted(group)) {
             for (topic, queues) in topics {
@@ -199,6 +204,12 @@ impl OffsetTable {
         self.log_began
     }
 
+    /// The latest start of a group that begins at `wall`, if the group may have been lost with the end of the log. Its
+    /// consumers are owed all that this master has stored, and no protocol tells them from new ones.
+    pub(crate) fn latest_start(&self, wall: Millis) -> Option<Millis> {
+        self.outlived.contains(&wall).then(|| self.outlived.start.plus(-1))
+    }
+
     pub(super) fn on_marked(&mut self, now: Millis) {
         self.marks.until = Some(now.plus(reuse::KEPT_MS as i64));
         self.updated();
@@ -230,7 +241,7 @@ impl OffsetTable {
         self.change(group, key, out, |position| position.account().add(miss)).unwrap_or(0)
     }
 
-    /// Records as missed what retention has deleted of a queue before the group was handed it. `min` is the queue's
+    /// Records as missed what retention has deleted of a queue before the group has finished it. `min` is the queue's
     /// oldest offset. Returns how many messages that is.
     pub(crate) fn note_deleted(
         &mut self,
@@ -253,7 +264,7 @@ impl OffsetTable {
         out: &mut Vec<Effect>,
     ) {
         self.change(group, (&queue.topic, queue.queue_id), out, |position| {
-            let unread = position.unread_from().zip(stranded).map(|(unread, all)| unread.max(all.start)..all.end);
+            let unread = position.unfinished_from().zip(stranded).map(|(unread, all)| unread.max(all.start)..all.end);
             let account = position.account();
             let gone = 0..unread.as_ref().map_or(i64::MAX, |unread| unread.start);
             account.is_changed |= account.misses.end(gone, |miss| miss.cause == MissCause::RemovedQueue);
@@ -281,7 +292,9 @@ impl OffsetTable {
                 MissCause::Retention | MissCause::RemovedQueue => !remains_below,
                 // The member may still be retrying that message.
                 MissCause::RefusedSendBack => false,
-                MissCause::NotFollowed | MissCause::LateStart | MissCause::Seek => offset >= ended.from,
+                MissCause::NotFollowed | MissCause::LateStart | MissCause::Seek => {
+                    offset >= ended.from && !position.is_resetting()
+                }
             };
             if moves {
                 position.set(to);

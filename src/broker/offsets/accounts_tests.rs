@@ -54,6 +54,7 @@ fn by(reader: Reader) -> Visit<'static> {
         reader,
         client: None,
         connection: ConnectionId(1),
+        is_of_library: false,
         drops_failures: false,
         finished: None,
         min: 0,
@@ -433,12 +434,12 @@ fn inv_acc_2_a_member_cannot_choose_a_first_offset_above_the_end_that_a_lost_tai
 #[test]
 fn a_member_may_seek_once_it_has_chosen_its_first_offset() {
     let choices: [Step; 2] = [|table| _ = pull(table, QUEUE, 20, by(Reader::Pull)), |table| commit(table, QUEUE, 30)];
-    for choose in choices {
+    for (choose, unfinished) in choices.into_iter().zip([20, 30]) {
         let mut table = begun(&[provisional(20)]);
         table.await_choice("g", &key(QUEUE));
         choose(&mut table);
         assert_eq!(pull(&mut table, QUEUE, 45, by(Reader::Pull)), None);
-        assert_eq!(missed(&table), [Range { start: 30, end: 45 }]);
+        assert_eq!(missed(&table), [Range { start: unfinished, end: 45 }]);
     }
 }
 

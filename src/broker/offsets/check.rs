@@ -9,7 +9,7 @@
 //! | above the position, on a new connection of a client that [drops failures](Visit::drops_failures) | leads it back to the position |
 //! | above the frontier, and a member's choice of its first offset | leads it back to the frontier |
 //! | above the frontier, from a push consumer | leads it back to the frontier |
-//! | above the frontier, from a consumer that may have called `seek` | serves it, and records the range as missed |
+//! | above the frontier, from a consumer that may have called `seek` | serves it, and records as missed what lies between the position and there |
 //!
 //! A commit that would be led back is ignored. A client that does not follow is served after [`RESET_GUARD_MS`], and the
 //! range is recorded.
@@ -20,7 +20,6 @@ use std::sync::Arc;
 use super::misses::Misses;
 use super::reuse::Reuse;
 use super::{Position, RESET_GUARD_MS};
-use crate::broker::clients::is_library_id;
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::accounts::Provisional;
 use crate::proto::body::misses::{Miss, MissCause};
@@ -54,6 +53,8 @@ pub(crate) struct Visit<'a> {
     pub reader: Reader,
     pub client: Option<&'a Arc<str>>,
     pub connection: ConnectionId,
+    /// The client's heartbeat says that it is metaq's library.
+    pub is_of_library: bool,
     /// The client goes on past a failed message that it cannot send back, as happens while its connection is lost.
     pub drops_failures: bool,
     /// The offset that a pull commits, even if it lies beyond the queue's end.
@@ -69,10 +70,6 @@ pub(crate) struct Visit<'a> {
 impl Visit<'_> {
     pub(super) fn client_hash(&self) -> Option<u32> {
         self.client.map(|client| crc32fast::hash(client.as_bytes()))
-    }
-
-    fn is_of_library(&self) -> bool {
-        self.client.is_some_and(|client| is_library_id(client))
     }
 
     /// Whether the sender is a consumer whose group shares its positions.
@@ -148,6 +145,9 @@ pub(super) struct Account {
     led: Vec<Led>,
     /// The connections of clients that drop failures, once they have pulled at the group's position or below.
     pub resumed: Vec<ConnectionId>,
+    /// After a reset to a lower offset: where the group was before. Up to there, a commit counts only for what the group has
+    /// been handed again, because a pull consumer goes on committing its old offset until its application gets a message.
+    pub replays_to: Option<i64>,
     /// What a client has read without a heartbeat. It counts as handed to the group once a member goes on from there.
     read_aside: Option<ReadAside>,
     /// A saved part has changed since the table last looked.
@@ -196,7 +196,7 @@ struct Target {
 
 impl Account {
     pub(super) fn is_empty(&self) -> bool {
-        !self.concerns_pulls() && self.misses.all().is_empty() && self.resumed.is_empty()
+        !self.concerns_pulls() && self.misses.all().is_empty() && self.resumed.is_empty() && self.replays_to.is_none()
     }
 
     fn concerns_pulls(&self) -> bool {
@@ -278,8 +278,21 @@ impl Position {
     }
 
     /// The first offset that the group is not known to have been handed.
-    pub(super) fn unread_from(&self) -> Option<i64> {
+    fn unhanded_from(&self) -> Option<i64> {
         self.frontier.handed.max(self.committed())
+    }
+
+    /// The first offset that the group is not known to have finished. A broadcasting group commits nothing, so it counts
+    /// as having finished what it was handed.
+    pub(super) fn unfinished_from(&self) -> Option<i64> {
+        self.committed().or(self.frontier.handed)
+    }
+
+    /// Call it before a reset to `target`. Returns the highest offset that a member may go on committing, if that would
+    /// undo the reset.
+    pub(super) fn undone_by(&self, target: i64) -> Option<i64> {
+        let earlier = self.account.as_deref().and_then(|account| account.replays_to);
+        self.unhanded_from().max(earlier).filter(|offset| *offset > target)
     }
 
     /// Whether a pull shows a consumer that its group's start may not reflect yet.
@@ -287,7 +300,7 @@ impl Position {
     pub(super) fn awaits_start(&self, visit: &Visit<'_>) -> bool {
         match visit.reader {
             Reader::Anonymous => false,
-            Reader::Broadcasting => self.provisional().is_some() || self.unread_from().is_none(),
+            Reader::Broadcasting => self.provisional().is_some() || self.unhanded_from().is_none(),
             _ => self.committed().is_none(),
         }
     }
@@ -326,8 +339,8 @@ impl Position {
         self.adopt_read_aside(from, visit);
         // Of a broadcasting group, only the member that has read furthest shows what nobody was handed.
         let is_behind = visit.reader == Reader::Broadcasting && from < visit.min && self.frontier.handed == Some(from);
-        // A member that goes on from an earlier master's offset was handed what lies below it.
-        let resumes = from >= visit.min && self.frontier.allowed >= Some(from);
+        // The group's position may be older than what a member has committed at an earlier master.
+        let resumes = visit.finished >= Some(visit.min) && self.frontier.allowed >= Some(from);
         if visit.shares_offsets() && !resumes || is_behind {
             self.note_deleted(visit.min, visit.wall);
         }
@@ -368,7 +381,13 @@ impl Position {
     pub(super) fn check_commit(&mut self, offset: i64, visit: &Visit<'_>, around: Surroundings) -> Admission {
         self.account().expire(visit.now, visit.wall);
         self.adopt_read_aside(offset, visit);
+        let unhanded = self.unhanded_from();
         let account = self.account();
+        account.replays_to.take_if(|to| unhanded >= Some(*to));
+        if visit.shares_offsets() && Some(offset) > unhanded && Some(offset) <= account.replays_to {
+            crate::sometimes!("a commit from before a reset was ignored during the replay");
+            return Admission::Ignored;
+        }
         let led = account.led.iter_mut().find(|led| led.is_stale && led.is_of(visit));
         if let Some(led) = led {
             if led.from == offset {
@@ -423,10 +442,10 @@ impl Position {
         }
     }
 
-    /// Records as missed what retention has deleted before the group was handed it. `min` is the queue's oldest offset.
+    /// Records as missed what retention has deleted before the group has finished it. `min` is the queue's oldest offset.
     pub(super) fn note_deleted(&mut self, min: i64, wall: Millis) -> i64 {
-        let Some(unread) = self.unread_from().filter(|unread| *unread < min) else { return 0 };
-        self.frontier.handed = Some(min);
+        let Some(unread) = self.unfinished_from().filter(|unread| *unread < min) else { return 0 };
+        self.frontier.raise(min);
         self.account().add(Miss::new(unread..min, MissCause::Retention, wall))
     }
 
@@ -434,7 +453,7 @@ impl Position {
     /// PULL_OFFSET_MOVED, which commits nothing in a foreign pull consumer.
     fn is_out_of_range(&self, from: i64, visit: &Visit<'_>) -> bool {
         let commits_itself = match visit.reader {
-            Reader::Pull => !visit.is_of_library(),
+            Reader::Pull => !visit.is_of_library,
             reader => reader == Reader::Anonymous,
         };
         commits_itself && from > visit.end && self.account.as_deref().is_none_or(|account| account.reuse.is_none())
@@ -470,7 +489,7 @@ impl Position {
 
     /// If `offset` may be one of an earlier log: the offset from which its client lacks this log's messages.
     fn reuse_limit(&self, offset: i64, visit: &Visit<'_>, around: Surroundings) -> Option<i64> {
-        let limit = self.account.as_deref()?.reuse.as_ref()?.limit(visit, offset)?;
+        let limit = self.account.as_deref()?.reuse.as_ref()?.limit(visit)?;
         let finished = self.committed().filter(|_| visit.reader != Reader::Broadcasting);
         let limit = limit.max(finished.unwrap_or(0)).max(visit.min);
         (offset > limit && !around.is_told).then_some(limit)
@@ -484,7 +503,7 @@ impl Position {
         let limit = match visit.reader {
             Reader::Broadcasting => None,
             // A member that has asked for its offset holds none from an earlier master.
-            _ if is_choosing => self.unread_from().max(provisional.map(|it| it.owed_from)),
+            _ if is_choosing => self.unhanded_from().max(provisional.map(|it| it.owed_from)),
             Reader::Push => self.frontier(),
             Reader::Pull | Reader::SeekingPush if is_first_choice => self.frontier(),
             Reader::Pull | Reader::SeekingPush | Reader::Anonymous => None,
@@ -492,10 +511,12 @@ impl Position {
         limit.map(|limit| limit.max(visit.min)).filter(|limit| offset > *limit)
     }
 
-    /// Lets a consumer go on at `offset`, and records what it jumps over.
+    /// Lets a consumer go on at `offset`. If that is a jump, records all that the group has not finished below it: the
+    /// member drops what it has fetched ahead.
     fn pass_frontier(&mut self, offset: i64, visit: &Visit<'_>) {
-        let frontier = self.frontier().unwrap_or(offset);
-        self.pass(frontier.max(visit.min)..offset, MissCause::Seek, visit);
+        let Some(frontier) = self.frontier().filter(|frontier| offset > visit.min.max(*frontier)) else { return };
+        let unfinished = self.provisional().map(|it| it.owed_from).or(self.committed()).unwrap_or(frontier);
+        self.pass(unfinished.max(visit.min)..offset, MissCause::Seek, visit);
     }
 
     fn pass(&mut self, passed: Range<i64>, cause: MissCause, visit: &Visit<'_>) {
@@ -535,7 +556,8 @@ impl Position {
         for led in account.led.iter_mut().filter(|led| led.is_of(visit)) {
             led.has_followed = true;
             // metaq's library drops its old offset when it follows, and does not repeat a commit that was ignored.
-            led.is_stale &= !visit.is_of_library();
+            led.is_stale &= !visit.is_of_library;
+            account.is_changed |= led.is_stale && account.reuse.as_mut().is_some_and(|it| it.on_followed(led.from));
         }
         account.is_changed |= account.reuse.as_mut().is_some_and(|reuse| reuse.on_served(visit, from, around.is_told));
         if visit.reader == Reader::Anonymous {

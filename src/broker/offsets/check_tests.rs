@@ -32,12 +32,13 @@ struct Client {
     reader: Reader,
     id: Option<Arc<str>>,
     connection: ConnectionId,
+    is_of_library: bool,
     drops_failures: bool,
 }
 
 fn client(reader: Reader, number: u64) -> Client {
     let id = (reader != Reader::Anonymous).then(|| format!("client-{number}").into());
-    Client { reader, id, connection: ConnectionId(number), drops_failures: false }
+    Client { reader, id, connection: ConnectionId(number), is_of_library: false, drops_failures: false }
 }
 
 fn key() -> QueueKey {
@@ -66,6 +67,7 @@ impl Master {
             reader,
             client: client.id.as_ref(),
             connection,
+            is_of_library: client.is_of_library,
             drops_failures,
             finished,
             min,
@@ -187,7 +189,7 @@ fn a_member_that_has_followed_may_commit_its_old_offset_at_once_only_if_it_is_of
         (Reader::Push, "host@1234", Admission::Ignored),
     ] {
         let mut master = Master { end: 10, ..after_a_lost_tail(reader) };
-        let member = Client { id: Some(id.into()), ..client(reader, 2) };
+        let member = Client { id: Some(id.into()), is_of_library: reader == Reader::SeekingPush, ..client(reader, 2) };
         assert_eq!(master.pull(&member, 10, None), Err(Lead::Moved(5)));
         assert_eq!(master.commit(&member, 10), Admission::Ignored, "{id}");
         assert_eq!(master.pull(&member, 5, None), Ok(5..10));
@@ -213,7 +215,6 @@ fn an_offset_that_this_log_has_given_is_served_also_over_a_new_connection() {
     assert_eq!(master.pull(&member, 7, None), Ok(7..15));
     let reconnected = Client { connection: ConnectionId(3), ..member };
     assert_eq!(master.pull(&reconnected, 12, None), Ok(12..15));
-    assert_eq!(master.pull(&client(Reader::Anonymous, 4), 15, None), Ok(15..15));
 }
 
 #[test]
@@ -250,16 +251,16 @@ fn a_stopped_broadcasting_member_is_led_back_for_a_day_and_a_running_one_only_on
 
 #[test]
 fn a_broadcasting_member_that_restarts_under_a_new_id_gets_nothing_twice() {
-    for ids in [
-        ["10.0.0.1@00000000000000aa", "10.0.0.1@00000000000000bb"],
-        ["71-10.0.0.1@DEFAULT", "72-10.0.0.1@DEFAULT"],
-        ["10.0.0.1@71#DEFAULT", "10.0.0.1@72#DEFAULT"],
+    for (ids, is_of_library) in [
+        (["10.0.0.1@00000000000000aa", "10.0.0.1@00000000000000bb"], true),
+        (["71-10.0.0.1@DEFAULT", "72-10.0.0.1@DEFAULT"], false),
+        (["10.0.0.1@71#DEFAULT", "10.0.0.1@72#DEFAULT"], false),
     ] {
         let mut master = after_a_lost_tail(Reader::Broadcasting);
         let named = |number: u64, id: &str| Client { id: Some(id.into()), ..client(Reader::Broadcasting, number) };
-        master.pull(&named(2, ids[0]), 5, None).unwrap();
+        master.pull(&Client { is_of_library, ..named(2, ids[0]) }, 5, None).unwrap();
         master.now = master.now.plus(3_600_000);
-        assert_eq!(master.pull(&named(3, ids[1]), 12, None), Ok(12..15), "{ids:?}");
+        assert_eq!(master.pull(&Client { is_of_library, ..named(3, ids[1]) }, 12, None), Ok(12..15), "{ids:?}");
         assert_eq!(master.pull(&named(4, "10.0.0.2@DEFAULT"), 12, None), Err(Lead::Retry(5)));
         assert_eq!(master.pull(&named(5, "10.0.0.1@OTHER"), 12, None), Err(Lead::Retry(5)));
     }
@@ -302,8 +303,8 @@ fn a_client_that_follows_only_code_21_goes_back_to_the_groups_position() {
 fn inv_acc_3_a_jump_is_led_back_or_recorded() {
     for (reader, outcome, missed) in [
         (Reader::Push, Err(Lead::Moved(10)), vec![]),
-        (Reader::SeekingPush, Ok(30..40), vec![(10..30, MissCause::Seek)]),
-        (Reader::Pull, Ok(30..40), vec![(10..30, MissCause::Seek)]),
+        (Reader::SeekingPush, Ok(30..40), vec![(0..30, MissCause::Seek)]),
+        (Reader::Pull, Ok(30..40), vec![(0..30, MissCause::Seek)]),
         (Reader::Broadcasting, Ok(30..40), vec![]),
         (Reader::Anonymous, Ok(30..40), vec![]),
     ] {
@@ -342,7 +343,25 @@ fn a_client_that_follows_neither_code_is_served_after_a_minute_and_the_range_is_
     master.restart(15, false);
     assert_eq!(master.missed(), [(5..10, MissCause::NotFollowed)]);
     master.table.reset("g", QUEUE, 7, &mut Vec::new());
-    assert_eq!(master.missed(), [(5..7, MissCause::NotFollowed)], "a reset ends what it goes back over");
+    assert_eq!(master.missed(), [(5..10, MissCause::NotFollowed)], "the reset may be undone");
+    assert_eq!(master.pull(&member, 7, None), Ok(7..15));
+    assert_eq!(master.missed(), [(5..7, MissCause::NotFollowed)]);
+}
+
+#[test]
+fn the_offset_from_before_a_reset_is_no_commit_until_the_group_has_got_there_again() {
+    let mut master = Master::with(Some(First::at(30)), 30);
+    let member = client(Reader::Pull, 1);
+    master.pull(&member, 30, None).unwrap();
+    master.table.reset("g", QUEUE, 0, &mut Vec::new());
+    assert_eq!(master.pull(&member, 30, None), Err(Lead::Moved(0)));
+    for from in [0, 10] {
+        master.pull(&member, from, None).unwrap();
+        master.wait(10 * RESET_GUARD_MS as i64);
+        assert_eq!((master.commit(&member, 30), master.position()), (Admission::Ignored, Some(0)));
+    }
+    master.pull(&member, 20, None).unwrap();
+    assert_eq!((master.commit(&member, 30), master.missed()), (Admission::Admitted, vec![]));
 }
 
 #[test]
@@ -376,7 +395,7 @@ fn inv_acc_1_a_provisional_position_follows_pulls_until_the_group_commits() {
 }
 
 #[test]
-fn inv_acc_4_what_a_provisional_position_has_followed_is_not_missed_after_a_restart_and_a_commit() {
+fn inv_acc_3_what_a_provisional_position_has_followed_is_unfinished_after_a_commit_elsewhere() {
     let mut master = Master::with(Some(First::provisional_if(true, 0)), 20);
     master.table.begin_at("g", &QueueKey::new("t", 1), First::provisional_if(true, 0), &mut Vec::new());
     let member = client(Reader::Pull, 1);
@@ -386,7 +405,7 @@ fn inv_acc_4_what_a_provisional_position_has_followed_is_not_missed_after_a_rest
     master.restart(20, false);
     master.table.commit("g", ("t", 1), 1, (Who::Other, None), master.now, &mut Vec::new());
     master.table.note_deleted(("g", &key()), 15, master.wall(), &mut Vec::new());
-    assert_eq!(master.missed(), [(10..15, MissCause::Retention)]);
+    assert_eq!(master.missed(), [(0..15, MissCause::Retention)]);
 }
 
 #[test]
@@ -456,16 +475,17 @@ fn a_broadcasting_member_without_a_heartbeat_is_led_from_beyond_the_end_to_the_b
 }
 
 #[test]
-fn a_dismissed_miss_is_not_recorded_again() {
+fn what_was_fetched_and_not_finished_is_missed_and_once_dismissed_is_not_recorded_again() {
     let out = &mut Vec::new();
     let mut master = Master::with(Some(First::at(0)), 50);
     master.pull(&client(Reader::Push, 1), 0, None).unwrap();
-    assert_eq!([0, 0].map(|_| master.table.note_deleted(("g", &key()), 20, Millis(WALL), out)), [10, 0]);
+    master.commit(&client(Reader::Push, 1), 3);
+    assert_eq!([0, 0].map(|_| master.table.note_deleted(("g", &key()), 20, Millis(WALL), out)), [17, 0]);
     master.table.note_stranded(("g", &key()), Some(20..50), Millis(WALL), out);
-    assert_eq!(master.missed(), [(10..20, MissCause::Retention), (20..50, MissCause::RemovedQueue)]);
+    assert_eq!(master.missed(), [(3..20, MissCause::Retention), (20..50, MissCause::RemovedQueue)]);
     assert_eq!(*out, [Effect::PersistOffsets]);
 
-    master.table.end_miss("g", &key(), &Miss::new(10..20, MissCause::Retention, Millis(0)), out);
+    master.table.end_miss("g", &key(), &Miss::new(3..20, MissCause::Retention, Millis(0)), out);
     master.restart(50, false);
     master.table.note_deleted(("g", &key()), 20, Millis(WALL), out);
     assert_eq!(master.missed(), [(20..50, MissCause::RemovedQueue)]);
@@ -477,7 +497,7 @@ fn a_dismissed_miss_is_not_recorded_again() {
 fn inv_acc_4_a_member_that_resumes_above_an_old_commit_has_missed_nothing_below() {
     let mut master = Master { min: 20, ..Master::with(Some(First::at(0)), 50) };
     master.restart(50, false);
-    assert_eq!((master.pull(&client(Reader::Pull, 1), 30, None), master.missed()), (Ok(30..40), vec![]));
+    assert_eq!((master.pull(&client(Reader::Push, 1), 30, Some(20)), master.missed()), (Ok(30..40), vec![]));
 }
 
 #[test]
@@ -506,7 +526,7 @@ fn a_slave_has_its_masters_accounts() {
 /// One member at a time reads a queue while tails are lost, messages expire and the member is replaced. In the end,
 /// exactly the messages that it never got are recorded as missed. A push consumer misses only expired ones.
 #[test]
-fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
+fn inv_acc_2_to_4_the_record_has_what_a_group_never_got_and_else_only_what_it_had_not_committed() {
     for seed in 0..2_000 {
         let random = &mut SmallRng::seed_from_u64(seed);
         let reader = [Reader::Push, Reader::Pull][seed as usize % 2];
@@ -514,6 +534,8 @@ fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
         let mut member = client(reader, 1);
         // Whether the group has got the message that is now at each offset.
         let mut got: Vec<bool> = Vec::new();
+        // The offsets that were uncommitted when the member jumped.
+        let mut dropped = Vec::new();
         let mut next = 0;
         // The offset that the member commits. After a lost tail, it keeps its old one until it gets a message.
         let mut finished = 0;
@@ -536,7 +558,11 @@ fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
                     master.end += random.random_range(1..6);
                     got.resize(master.end as usize, false);
                 }
-                7 if finished <= master.end => _ = master.commit(&member, finished),
+                7 if finished <= master.end => {
+                    let frontier = master.table.frontier("g", &key()).unwrap();
+                    dropped.extend((master.position().unwrap()..frontier).filter(|_| finished > frontier));
+                    master.commit(&member, finished);
+                }
                 8 => {
                     let end = (master.end - random.random_range(0..6)).max(master.min);
                     got.truncate(end as usize);
@@ -561,6 +587,7 @@ fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
                 {
                     let frontier = master.table.frontier("g", &key()).unwrap();
                     if next == frontier {
+                        dropped.extend(master.position().unwrap()..next);
                         next = random.random_range(next..=master.end);
                         let read = master.pull(&member, next, None).unwrap();
                         got[read.start as usize..read.end as usize].fill(true);
@@ -574,7 +601,10 @@ fn inv_acc_2_to_4_the_record_has_exactly_the_messages_that_a_group_never_got() {
         assert!(reader == Reader::Pull || missed.iter().all(|(_, cause)| *cause == MissCause::Retention), "{seed}");
         for (offset, has_got) in (0..).zip(got) {
             let is_recorded = missed.iter().any(|(offsets, _)| offsets.contains(&offset));
-            assert_ne!(has_got, is_recorded, "seed {seed}, offset {offset}: {missed:?}");
+            assert!(
+                has_got != is_recorded || has_got && dropped.contains(&offset),
+                "seed {seed}, offset {offset}: {missed:?}"
+            );
         }
     }
 }

@@ -3,7 +3,7 @@
 //! If the group's members choose their first offsets themselves, that position is *provisional*. An offset query still
 //! lets the member choose. A first pull below the position lowers it, and [one above it](super::check) is led back.
 //! Until the group commits in the topic, the position then follows its pulls, so that a consumer with offsets of its own
-//! has no lag.
+//! has no lag. A member that asks for its offset still goes on where those pulls began.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -146,6 +146,12 @@ impl OffsetTable {
     pub(crate) fn leaves_choice(&self, group: &str, queue: &QueueKey, min: i64) -> bool {
         let Some(position) = self.get(group, (&queue.topic, queue.queue_id)) else { return false };
         position.provisional().is_some_and(|it| position.committed().max(Some(it.owed_from)) > Some(min))
+    }
+
+    /// Where a member goes on that asks for its offset, if the group has pulled the queue but never committed in the topic.
+    pub(crate) fn uncommitted_from(&self, group: &str, queue: &QueueKey) -> Option<i64> {
+        let provisional = self.get(group, (&queue.topic, queue.queue_id))?.provisional()?;
+        provisional.is_pulled.then_some(provisional.owed_from)
     }
 
     /// Records that an offset query was answered with "not found", so that the next pull shows a member's choice.

@@ -71,6 +71,8 @@ pub struct OffsetTable {
     has_handed_over: bool,
     marks: Marks,
     log_began: Option<Millis>,
+    /// From the take-over of a log that may lack its end, for as long as consumers of groups that it lacks may return.
+    outlived: Range<Millis>,
     /// The groups with recorded misses, and some whose misses have ended.
     may_have_missed: BTreeSet<Arc<str>>,
     role: Role,
@@ -145,6 +147,7 @@ impl OffsetTable {
             has_handed_over: false,
             marks: Marks::default(),
             log_began: None,
+            outlived: Millis(0)..Millis(0),
             may_have_missed: BTreeSet::new(),
             role: Role::master(),
             following: Following::default(),

@@ -264,11 +264,12 @@ impl Position {
         let owner = self.last_puller.take().filter(|_| self.committed < Some(target));
         let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
         let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
-        // The group will come to the misses from the target on.
-        if let Some(account) = &mut self.account {
-            account.misses.end(target..i64::MAX, |_| true);
+        let replays_to = self.undone_by(target);
+        // A miss ends when the group gets its messages. The reset may be undone before that.
+        let mut account = self.take_misses();
+        if replays_to.is_some() {
+            account.get_or_insert_default().replays_to = replays_to;
         }
-        let account = self.take_misses();
         *self = Position { pulled: Some(target), reset, is_rewound: true, account, ..Position::at(target) };
     }
 

@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 
 use super::RESET_GUARD_MS;
 use super::check::{Reader, Visit};
-use crate::broker::clients::is_library_id;
 use crate::env::{ConnectionId, Millis};
 use crate::proto::body::accounts::BroadcastReuse;
 
 /// How long a mark waits for a stopped group, or for a stopped member of a broadcasting one.
 pub(super) const KEPT_MS: u64 = 86_400_000;
+/// How long after a crash, a restore or an election the consumers of a group that was lost in it may return.
+pub(super) const RETURN_MS: u64 = 600_000;
 /// The most connections that one mark knows. A further one ends the mark.
 const CONNECTIONS_MAX: usize = 1_024;
 
@@ -35,8 +36,6 @@ pub(super) struct Reuse {
 #[derive(Clone, Copy, Debug)]
 struct Given {
     client: Option<u32>,
-    /// Where the last pull began. A client that has lost the response pulls there again.
-    pulled: i64,
     offset: i64,
 }
 
@@ -62,7 +61,7 @@ impl Reuse {
             since: now,
             followed: None,
             given: BTreeMap::new(),
-            broadcast: broadcast.or(broadcasts.then(|| BroadcastReuse { from, time: wall, followers: Vec::new() })),
+            broadcast: broadcast.or(broadcasts.then(|| BroadcastReuse { from, time: wall, ..Default::default() })),
         }
     }
 
@@ -91,17 +90,14 @@ impl Reuse {
         self.given.contains_key(&connection)
     }
 
-    /// The highest offset that a client which brings `offset` can have from this log. `None` if any will do.
-    pub(super) fn limit(&self, visit: &Visit<'_>, offset: i64) -> Option<i64> {
+    /// The highest offset that a client can have from this log. `None` if any will do.
+    pub(super) fn limit(&self, visit: &Visit<'_>) -> Option<i64> {
         if let Some(given) = self.given.get(&visit.connection) {
             return Some(given.offset);
         }
-        // A client that has reconnected may pull before its heartbeat. It is then known by its offset alone.
+        // A client that has reconnected is unknown until its heartbeat, and is led back like any other.
         let client = visit.client_hash();
-        let is_same = |given: &&Given| match (client, given.client) {
-            (Some(client), Some(known)) => client == known,
-            _ => offset == given.offset || offset == given.pulled,
-        };
+        let is_same = |given: &&Given| client.is_some() && given.client == client;
         let before = self.given.values().filter(is_same).map(|given| given.offset).max();
         let broadcast = self.broadcast.as_ref().filter(|_| visit.reader == Reader::Broadcasting);
         let is_late = |it: &&BroadcastReuse| !offset_file(visit).is_some_and(|file| it.followers.contains(&file));
@@ -119,6 +115,11 @@ impl Reuse {
         is_above && visit.client.is_none() && !self.has_served(visit.connection)
     }
 
+    /// Records that a client has been led back from `offset`. Returns whether the saved parts have changed.
+    pub(super) fn on_followed(&mut self, offset: i64) -> bool {
+        self.broadcast.as_mut().filter(|it| it.brought < offset).map(|it| it.brought = offset).is_some()
+    }
+
     /// Records that a pull at `from` is served. `is_told` says that this master has told the client that offset. Returns
     /// whether the saved parts have changed.
     pub(super) fn on_served(&mut self, visit: &Visit<'_>, from: i64, is_told: bool) -> bool {
@@ -126,14 +127,15 @@ impl Reuse {
             return false;
         }
         let client = visit.client_hash();
-        let given = self.given.entry(visit.connection).or_insert(Given { client, pulled: from, offset: from });
-        *given = Given { client, pulled: from, offset: given.offset.max(from) };
+        let given = self.given.entry(visit.connection).or_insert(Given { client, offset: from });
+        *given = Given { client, offset: given.offset.max(from) };
         // A tool's read does not show that the group's consumers have come back.
         let mut is_changed = self.followed.is_none() && visit.reader != Reader::Anonymous;
         if is_changed {
             self.followed = Some(visit.now);
         }
         if let Some((broadcast, file)) = self.broadcast.as_mut().and_then(|it| Some((it, offset_file(visit)?)))
+            && (from >= broadcast.brought || visit.is_of_library)
             && !broadcast.followers.contains(&file)
             && broadcast.followers.len() < CONNECTIONS_MAX
         {
@@ -160,7 +162,7 @@ fn offset_file(visit: &Visit<'_>) -> Option<u32> {
     }
     let client = visit.client?;
     let (address, instance) = client.split_once('@').unwrap_or((client, ""));
-    let instance = if is_library_id(client) { "" } else { without_number(instance, '#') };
+    let instance = if visit.is_of_library { "" } else { without_number(instance, '#') };
     let mut hasher = crc32fast::Hasher::new();
     [without_number(address, '-'), "@", instance].iter().for_each(|part| hasher.update(part.as_bytes()));
     Some(hasher.finalize())

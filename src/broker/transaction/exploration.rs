@@ -13,7 +13,8 @@ const DEPTH: usize = 8;
 /// How often the message may be sent. A second send is a client's retry, or a new transaction if the first one has
 /// ended.
 const SENDS_MAX: usize = 2;
-const RULES: CheckRules = CheckRules { timeout_ms: 0, checks_max: 2, age_max_ms: u64::MAX };
+const RULES: CheckRules =
+    CheckRules { timeout_ms: 0, patience: super::Patience::Limited { checks_max: 2, age_max_ms: u64::MAX } };
 const NOWHERE: PhysicalOffset = PhysicalOffset(u64::MAX);
 const NOW: Millis = Millis(1_000);
 

@@ -11,9 +11,10 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 /// An open half message that is this many entries behind the end of its queue is rewritten even without a back-check,
 /// so that recovery need not read far back.
 pub const ROLL_DISTANCE: u64 = 100_000;
-/// An op record lists at most this many half messages of a transaction, the newest. That is well above the default
-/// `transactionCheckMax`.
+/// An op record lists at most this many half messages of a transaction, the newest.
 const HALVES_NAMED_MAX: usize = 64;
+/// A transaction that is open after this many back-checks is *overdue*, and health warns of it.
+const OVERDUE_CHECKS: u32 = 15;
 
 /// Identifies a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -123,10 +124,24 @@ pub struct Progress {
 pub struct CheckRules {
     /// The age from which a transaction is back-checked (`transactionTimeOut`).
     pub timeout_ms: u64,
-    /// The number of back-checks after which a transaction is given up (`transactionCheckMax`).
-    pub checks_max: u32,
-    /// The age at which a transaction is given up because its half message is about to expire.
-    pub age_max_ms: u64,
+    pub patience: Patience,
+}
+
+/// What becomes of a transaction that stays undecided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Patience {
+    /// It stays open. Once it is overdue, it is back-checked only in some rounds.
+    Endless {
+        /// Whether this is such a round.
+        asks_overdue: bool,
+    },
+    /// It is given up.
+    Limited {
+        /// After this number of back-checks (`transactionCheckMax`).
+        checks_max: u32,
+        /// At this age, because its half message is about to expire.
+        age_max_ms: u64,
+    },
 }
 
 /// The open transactions. Each is keyed by the queue offset of its *current* half message, which is its newest.
@@ -136,6 +151,8 @@ pub struct HalfLedger {
     ids: BTreeMap<TransactionId, QueueOffset>,
     /// The number of `ids` by real topic.
     by_topic: BTreeMap<Arc<str>, usize>,
+    /// The `ids` that have had [`OVERDUE_CHECKS`] back-checks.
+    overdue: BTreeSet<TransactionId>,
     /// Maps each half message of an open transaction to that transaction's current half message.
     halves: BTreeMap<QueueOffset, QueueOffset>,
     /// The next offset to read in the half queue.
@@ -190,6 +207,11 @@ impl HalfLedger {
     /// The number of half messages of open transactions, rewritten copies included.
     pub fn open(&self) -> usize {
         self.halves.len()
+    }
+
+    /// The number of open transactions that are overdue.
+    pub(crate) fn overdue(&self) -> usize {
+        self.overdue.len()
     }
 
     /// The number of open transactions in each topic that has any.
@@ -313,17 +335,21 @@ impl HalfLedger {
                 !early && open.checks == 0 && age_ms >= 300_000,
                 "a transaction stayed unchecked for five minutes"
             );
-            let kind = match () {
-                () if age_ms >= rules.age_max_ms => {
+            let kind = match rules.patience {
+                Patience::Limited { age_max_ms, .. } if age_ms >= age_max_ms => {
                     crate::sometimes!("a half message was about to expire undecided");
                     DueKind::GiveUp
                 }
-                () if early => return None,
-                () if open.checks >= rules.checks_max => {
+                _ if early => return None,
+                Patience::Limited { checks_max, .. } if open.checks >= checks_max => {
                     crate::sometimes!("a transaction used up its back-checks");
                     DueKind::GiveUp
                 }
-                () => DueKind::Ask,
+                Patience::Endless { asks_overdue: false } if open.checks >= OVERDUE_CHECKS => {
+                    crate::sometimes!("an overdue transaction stayed open");
+                    return None;
+                }
+                _ => DueKind::Ask,
             };
             Some(Due { half: *half, position: open.position(), kind })
         };
@@ -430,6 +456,9 @@ impl HalfLedger {
         open.halves.iter().for_each(|known| {
             self.halves.insert(known.offset, half);
         });
+        if open.checks >= OVERDUE_CHECKS {
+            self.overdue.insert(open.id.clone());
+        }
         if self.ids.insert(open.id.clone(), half).is_none() {
             match self.by_topic.get_mut(open.id.real_topic()) {
                 Some(count) => *count += 1,
@@ -446,6 +475,7 @@ impl HalfLedger {
         });
         if self.ids.get(&open.id) == Some(&half) {
             self.ids.remove(&open.id);
+            self.overdue.remove(&open.id);
             match self.by_topic.get_mut(open.id.real_topic()) {
                 Some(count) if *count > 1 => *count -= 1,
                 _ => drop(self.by_topic.remove(open.id.real_topic())),

@@ -31,7 +31,7 @@ mod tests;
 
 pub use ended::Decision;
 pub use ledger::{
-    CheckRules, Due, DueKind, End, Half, HalfLedger, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
+    CheckRules, Due, DueKind, End, Half, HalfLedger, Patience, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
 };
 pub use records::{
     HalfError, HalfFacts, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits, transaction_of,

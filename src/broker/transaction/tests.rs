@@ -3,7 +3,8 @@ use crate::env::{Canaries, Millis};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 const START: Progress = Progress { half: QueueOffset(0), op: QueueOffset(0) };
-const RULES: CheckRules = CheckRules { timeout_ms: 6_000, checks_max: 15, age_max_ms: 72 * 3_600_000 };
+const RULES: CheckRules =
+    CheckRules { timeout_ms: 6_000, patience: super::Patience::Limited { checks_max: 15, age_max_ms: 72 * 3_600_000 } };
 
 fn ledger() -> HalfLedger {
     HalfLedger::new(START, Canaries::default())

@@ -172,6 +172,7 @@ impl Core {
             group_name: self.group.clone(),
             message_model: if self.broadcasting { MessageModel::Broadcasting } else { MessageModel::Clustering },
             subscription_data_set: self.subscriptions().values().cloned().collect(),
+            metaq_library: true,
             unit_mode: false,
         }
     }

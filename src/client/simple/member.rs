@@ -26,6 +26,7 @@ impl GroupMember for Member {
             consume_from_where: core.settings.consume_from.in_heartbeat(),
             consume_type: ConsumeType::ConsumePop,
             group_name: core.group.clone(),
+            metaq_library: true,
             subscription_data_set: core.subscriptions.values().cloned().collect(),
             ..ConsumerData::default()
         }

@@ -56,6 +56,10 @@ settings! {
     /// Hours that the record of changes keeps a change, whatever `fileReservedTime` is. 0 records none. metaq only.
     changes_reserved_time: u32 = 720, live, unit("h");
 
+    /// Retention keeps the messages that a consumer group has not finished, and a full disk then refuses sends. With
+    /// `false`, it deletes them like any other. metaq only.
+    keep_unread_messages: bool = true, live;
+
     /// While this many bytes are free, the three disk ratios do not apply. 0: they always do. `auto` is 16 GiB, and
     /// becomes 0 when a ratio is set; `up` and `Embedded` begin with it. metaq only.
     disk_space_enough_bytes: String = "0".to_owned(), live, unit("bytes");

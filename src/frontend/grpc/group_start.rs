@@ -17,7 +17,6 @@ use super::members::TOPICS_MAX;
 use super::places::{self, Place};
 use crate::access::{Actions, Need};
 use crate::actors::state::lock;
-use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::env::{Millis, spawn};
 use crate::net::Charge;
 use crate::proto::grpc::Status;
@@ -151,7 +150,7 @@ async fn begin_at(
     let backend = &by.client.backend;
     let Place::There(master) = place else {
         let lane = backend.log.cold_reads.lane(None);
-        return Ok(backend.starts().begin(&lane, group, topic, RequestedStart::new(Wish::Last, at.0)).await?);
+        return Ok(backend.starts().subscribe(&lane, group, topic, at.0).await?);
     };
     let header = QueryConsumerOffset {
         consumer_group: group.into(),

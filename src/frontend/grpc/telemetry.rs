@@ -196,11 +196,7 @@ async fn consumer(
 
     let topic =
         subscription.subscriptions.first().and_then(|entry| entry.topic.as_ref()).map(|topic| topic.name.as_str());
-    let config = match places::group_config(call, group, topic).await {
-        // The consumer's receives report the missing group.
-        Err(status) if status.code == code::CONSUMER_GROUP_NOT_FOUND => SubscriptionGroupConfig::new(group),
-        config => config?,
-    };
+    let config = group_config(call, group, topic).await?;
     let lite_quota = match client_kind {
         client_type::LITE_PUSH_CONSUMER | client_type::LITE_SIMPLE_CONSUMER => {
             let bound = LiteGroup::of(&config).map(|group| group.parent);
@@ -213,10 +209,20 @@ async fn consumer(
     }
     let topics = data.consumer_data_set[0].subscription_data_set.iter().map(|it| it.topic.clone()).collect();
     Box::pin(group_start::on_settings(call, group, topics)).await;
+    // The group may just have become orderly.
+    let config = if lite_quota.is_some() { config } else { group_config(call, group, topic).await? };
     subscription.fifo = Some(config.consume_message_orderly || lite_quota.is_some());
     subscription.receive_batch_size = Some(BATCH_MAX as i32);
     subscription.long_polling_timeout = Some(Time::of_ms(POLL_MS_MAX));
     Ok((retry_policy(config, call.client.language), lite_quota))
+}
+
+async fn group_config(call: &Call, group: &str, topic: Option<&str>) -> Result<SubscriptionGroupConfig, Status> {
+    match places::group_config(call, group, topic).await {
+        // The consumer's receives report the missing group.
+        Err(status) if status.code == code::CONSUMER_GROUP_NOT_FOUND => Ok(SubscriptionGroupConfig::new(group)),
+        config => config,
+    }
 }
 
 /// Python's SDK reads only a list of delays and Node's only an exponential policy. Each gets the group's policy in its form.

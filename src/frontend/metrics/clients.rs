@@ -26,6 +26,8 @@ const FAILURES: Name =
     ("metaq_consumer_failures_total", "Messages that the group sent back, or that POP delivered again.");
 const RETRIES: Name = ("metaq_consumer_retry_waiting_messages", "Failed messages that wait for their next delivery.");
 const MISSED: Name = ("metaq_consumer_missed_messages", "Messages that the group was owed and never got.");
+const PAUSED: Name = ("metaq_consumer_paused", "1 for a group that is paused.");
+const RATE: Name = ("metaq_consumer_rate_limit", "Messages a second that the group may get from all brokers together.");
 const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");
 const CONSUMERS: Name = ("rocketmq_consumer_connections", "Connections of the group's members.");
 
@@ -79,8 +81,14 @@ fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend
     for (group, waiting) in retries.count(node, log, tables, None) {
         report.gauge(RETRIES, &[("consumer_group", &group)], waiting as f64);
     }
-    let groups: Vec<Arc<str>> = tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
-    for group in groups {
+    let groups = Vec::from_iter(tables.groups().iter().map(|group| (Arc::clone(group.name()), group.limit())));
+    for (group, limit) in groups {
+        if limit.is_paused {
+            report.gauge(PAUSED, &[("consumer_group", &group)], 1.0);
+        }
+        if let Some(rate) = limit.rate {
+            report.gauge(RATE, &[("consumer_group", &group)], f64::from(rate));
+        }
         for progress in progress_of(tables, &log.store, &group, Wanted::All) {
             let topic = progress.topic();
             let lag = progress.lag(&log.store, node.wall());

@@ -9,14 +9,14 @@ use super::survey::{self, master_of, table_at};
 use crate::actors::broker::other_starts::clock_shift_of;
 use crate::actors::state::Tables;
 use crate::broker::groups::start::shifted;
-use crate::broker::neighbours::late_queues::{LateQueues, Queues, Reason, consumers};
+use crate::broker::neighbours::late_queues::{LateQueues, Queues, Reason, consumers, limited_groups};
 use crate::broker::offsets::First;
 use crate::broker::{Effect, QueueKey};
 use crate::env::Canary;
 use crate::ops::group_start::Starts;
-use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::group_history::{Readers, StoredGroups};
+use crate::proto::body::{ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig};
 use crate::proto::message::system::UNSEEDED_GROUP;
 use crate::proto::remoting::request;
 use crate::proto::roster::Listed;
@@ -101,16 +101,27 @@ async fn seed_from_all(rules: &mut LateQueues, parts: &Parts) -> Result<()> {
     outcome
 }
 
+/// Creates those of another master's paused or rate-limited groups that this one lacks. A consumer would create them
+/// without the limit.
+async fn adopt_limited_groups(Parts { node, tables, .. }: &Parts, limited: Vec<SubscriptionGroupConfig>) -> Result<()> {
+    let mut effects = Vec::new();
+    for config in limited {
+        tables.groups().adopt(config, node.wall(), &mut effects);
+    }
+    Ok(tables.apply(effects).await?)
+}
+
 /// Reads one replica group's tables, and saves offsets here for its consumer groups.
 async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Result<()> {
     let Parts { node, log, tables, .. } = parts;
     let master = master_of(neighbour)?;
-    // Without their recorded starts, groups get offsets only in new or young queues.
-    let histories = if rules.is_first_pass() && !node.env.canary(Canary::StartNotAgreed) {
-        table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?.history_table
-    } else {
-        Default::default()
+    let groups = match rules.is_first_pass() {
+        true => table_at::<StoredGroups>(node, master, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
+        false => StoredGroups::default(),
     };
+    adopt_limited_groups(parts, limited_groups(neighbour, groups.subscription_group_table)).await?;
+    // Without their recorded starts, groups get offsets only in new or young queues.
+    let histories = if node.env.canary(Canary::StartNotAgreed) { Default::default() } else { groups.history_table };
     let theirs: StoredOffsets = table_at(node, master, request::GET_ALL_CONSUMER_OFFSET).await?;
     let shift_ms = if histories.values().any(|history| !history.starts.is_empty()) {
         clock_shift_of(node, master).await.with_context(|| format!("{master} does not tell its time"))?

@@ -219,7 +219,7 @@ export const FINDINGS = new Map([
   ["does not accept messages", "不接受消息"],
   ["disk {0}% full", "磁盘已用 {0}%"],
   ["{0}: writes stop soon, or have stopped", "{0}：即将或已经停止写入"],
-  ["{0}: old messages are deleted early", "{0}：旧消息会被提前删除"],
+  ["{0}: retention deletes early what it need not keep", "{0}：无需保留的旧消息会被提前删除"],
   ["{0}: little more than diskSpaceEnoughBytes is free", "{0}：剩余空间仅略多于 diskSpaceEnoughBytes"],
   ["the index is {0} bytes behind", "索引落后 {0} 字节"],
   ["master", "主节点"],

@@ -268,7 +268,8 @@ impl GroupReporter<'_> {
             is_fifo: topic.message_type() == "FIFO",
             is_asked_for,
             unmatched: progress.selection().and_then(|it| it.unmatched(&log.store, &log.store.queues_of(topic.name()))),
-            retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
+            retention_ms: (!self.node.settings().extra.keep_unread_messages)
+                .then(|| usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
             deleted_unread: 0,

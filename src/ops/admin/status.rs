@@ -126,7 +126,13 @@ impl Status<'_> {
                 let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
+            if let overdue @ 1.. = half_messages.overdue() {
+                let warning =
+                    format!("transactions are undecided after 15 back-checks: {overdue}; see `metaq txn list`");
+                health.warnings.push(warning);
+            }
             health.warnings.extend(half_messages.given_up.warning());
+            health.warnings.extend(log.store.holds.blocker().map(|it| format!("the disk is filling, and {it}")));
             health.warnings.extend(crate::ops::misses::warnings(self.tables));
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {

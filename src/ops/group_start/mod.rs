@@ -17,12 +17,14 @@ use super::pull::new_group;
 use crate::actors::state::{Lane, Log, Node, Tables};
 use crate::broker::groups::start::{LOOK_BACK_MS, Moment, RequestedStart, StartPolicy, Wish, is_kept_over, new_start};
 use crate::broker::groups::{GroupTable, GroupView};
-use crate::broker::lite::LiteGroup;
+use crate::broker::lite::{LiteGroup, is_lite_parent};
 use crate::broker::offsets::{First, Reader, Visit, is_accounted};
+use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Retry};
 use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::body::{ConsumerData, HeartbeatData, MessageModel};
+use crate::proto::key_queues;
 use crate::proto::message::{names, system};
 
 /// A consumer that assigns queues to itself does not tell when it started. It shows itself within this time.
@@ -129,6 +131,32 @@ impl Starts<'_> {
         Ok(saved.await?)
     }
 
+    /// [`Starts::begin`] for a gRPC consumer that subscribed at the time `subscribed`. Its SDK keeps no order unless the
+    /// broker says so, so a group that the broker has created becomes orderly in an ordered topic.
+    pub(crate) async fn subscribe(
+        self,
+        lane: &Lane,
+        group: &str,
+        topic: &str,
+        subscribed: i64,
+    ) -> Result<(), BrokerError> {
+        let Starts { node, tables, .. } = self;
+        let is_ordered = |view: Arc<TopicView>| {
+            let config = view.config();
+            (key_queues::of(config).is_some() || key_queues::has_ordered_type(config)) && !is_lite_parent(config)
+        };
+        if tables.is_master()
+            && tables.topic_directory.get(topic).is_some_and(is_ordered)
+            && !tables.receives(group, topic)
+        {
+            let mut effects = Vec::new();
+            tables.groups().find_or_create(group, node.wall(), &mut effects);
+            tables.groups().make_orderly(group, node.wall(), &mut effects);
+            tables.apply(effects).await?;
+        }
+        self.begin(lane, group, topic, RequestedStart::new(Wish::Last, subscribed)).await
+    }
+
     /// Call this before an offset reset. If the group has begun in the topic, or its `start` attribute says where it
     /// will, this writes its positions, so that the queues outside the reset have one too.
     pub(crate) async fn before_reset(self, lane: &Lane, group: &str, topic: &str) -> Result<(), BrokerError> {
@@ -190,13 +218,22 @@ impl Starts<'_> {
     }
 
     /// Saves the start of a group that has begun by a pull, and writes its positions in the topic's other queues.
-    /// Returns whether the pull at `from` leaves out messages, because the group began earlier at another master.
+    /// Returns whether the pull at `from` leaves out messages, because the group began earlier: at another master, or in
+    /// a part of the log that is lost.
     pub(crate) async fn finish_first_pull(self, lane: &Lane, group: &str, queue: &QueueKey, from: i64) -> bool {
         let topic = &*queue.topic;
         self.wait_saved(vec![Effect::PersistGroups]).await;
         // After a failure a member gets its position when it asks.
         if from > offsets::min(self.log, topic, queue.queue_id).0 as i64 {
             let _ = self.agree(lane, group, topic, self.shared_start(group, topic)).await;
+        }
+        let latest = self.tables.offsets().latest_start(self.node.wall());
+        if let Some(start) = self.shared_start(group, topic).filter(|start| Some(start.time) <= latest)
+            && let Ok(First { choice: Some(owed), .. }) = self.first_by(lane, queue, &start).await
+        {
+            let mut effects = Vec::new();
+            self.tables.offsets().begin_earlier((group, queue), owed..from, false, self.node.wall(), &mut effects);
+            self.tables.submit(effects);
         }
         let _ = self.write_positions(lane, group, topic).await;
         self.tables.offsets().frontier(group, queue).is_some_and(|frontier| frontier < from)
@@ -296,7 +333,23 @@ impl Starts<'_> {
             topic_exists,
             highest_offset,
         };
-        Some(new_start(policy, requested, moment))
+        let mut start = new_start(policy, requested, moment);
+        let latest = tables.offsets().latest_start(moment.wall).filter(|_| policy.is_none() && !has_begun);
+        if let Some(time) = latest.filter(|latest| *latest < start.time) {
+            crate::sometimes!("a group began where its master had taken over");
+            start.time = time;
+        }
+        Some(GroupStart { is_topics_first: start.with_young && self.is_first_group(group.name(), topic), ..start })
+    }
+
+    /// Whether the topic has messages, and no other group has a position in it. Nobody else will consume them then.
+    fn is_first_group(self, group: &str, topic: &str) -> bool {
+        let has_messages = || self.log.store.queues_of(topic).iter().any(|queue| queue.max().0 > 0);
+        let is_other = |other: &Arc<str>| **other != *group && is_accounted(other);
+        is_accounted(group)
+            && has_starts(topic)
+            && has_messages()
+            && !self.tables.offsets().groups_of(topic).any(is_other)
     }
 
     fn takes_start(self, topic: &str) -> bool {

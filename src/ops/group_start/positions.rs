@@ -3,7 +3,8 @@
 //! A queue is *young* if it is empty, or its very first message is still stored and *recent*: so close to the log's end
 //! that it counts as in memory (`accessMessageInMemoryMaxRatio`). A group's first position is the first message stored
 //! after its start, at any master. In a queue that was young at that time, it is 0. A group that has not begun has no
-//! position: it would read all of a queue that is young now, and in other queues its member chooses.
+//! position: it would read all of a queue that is young now, and in other queues its member chooses. For a topic's first
+//! group, every queue is young, and begins with its oldest message in the local log.
 
 use std::sync::Arc;
 
@@ -58,6 +59,10 @@ impl Starts<'_> {
                 return Ok(offset);
             }
         }
+        if may_consume && let Some(offset) = tables.offsets().uncommitted_from(group, queue) {
+            crate::sometimes!("a member went on where its group's pulls began");
+            return Ok(offset.max(offsets::min(log, topic, queue.queue_id).0 as i64));
+        }
         // A slave checks no choice, so it leaves none.
         let is_told = self.stored(group, topic).is_some_and(|start| start.readers == Readers::Told);
         let min = if searches { -1 } else { offsets::min(log, topic, queue.queue_id).0 as i64 };
@@ -65,6 +70,9 @@ impl Starts<'_> {
             may_consume && !is_told && tables.is_master() && tables.offsets().leaves_choice(group, queue, min);
         let found = match (chooses, takes_young) {
             (false, _) => self.stored_or_young(lane, group, queue, takes_young).await?,
+            (true, true) if self.stored(group, topic).is_some_and(|start| start.is_topics_first) => {
+                self.committed(group, queue)
+            }
             (true, true) => self.is_young(lane, queue).await.then_some(0),
             (true, false) => None,
         };
@@ -233,7 +241,9 @@ impl Starts<'_> {
         let Starts { node, tables, .. } = self;
         let has_offsets = self.has_offsets(group, topic);
         let is_first = theirs.is_first && !has_offsets;
-        let theirs = GroupStart { log_end, deletion: None, is_first, ignores_store_times: false, ..theirs };
+        let is_topics_first = theirs.with_young && self.is_first_group(group, topic);
+        let theirs =
+            GroupStart { log_end, deletion: None, is_first, is_topics_first, ignores_store_times: false, ..theirs };
         let own = self.stored(group, topic);
         let agreed = merged(own, theirs);
         let is_same = |own: &GroupStart| own.readers == agreed.readers && own.time.since(agreed.time) < SAME_START_MS;
@@ -283,13 +293,20 @@ impl Starts<'_> {
         {
             return Ok(First::provisional_if(chooses, 0));
         }
+        let local_min = queue.as_ref().map_or(0, |queue| queue.min().0 as i64);
         let is_young = start.with_young && self.was_young(lane, queue, start.log_end).await;
         if is_young && !chooses {
             return Ok(First::at(0));
         }
         let after_start = self.first_after_start(lane, key, start).await?;
-        let takes_all = is_young || start.is_from_oldest;
-        let offset = if takes_all { offsets::min(log, &key.topic, key.queue_id).0 as i64 } else { after_start };
+        let offset = if is_young || start.is_from_oldest {
+            offsets::min(log, &key.topic, key.queue_id).0 as i64
+        } else if start.with_young && start.is_topics_first {
+            crate::sometimes!(local_min < after_start, "a topic's first group got the messages of an old queue");
+            local_min.min(after_start)
+        } else {
+            after_start
+        };
         Ok(First { offset, choice: chooses.then_some(after_start) })
     }
 
@@ -342,7 +359,9 @@ impl Starts<'_> {
             // make the client begin where its `consumeFromWhere` says.
             return Err(BrokerError::NotSyncedYet);
         }
-        Ok(tables.offsets().query(group, (topic, queue_id), takes_young, facts))
+        let found = tables.offsets().query(group, (topic, queue_id), takes_young, facts);
+        let takes_all = || takes_young && facts.topic_exists && self.is_first_group(group, topic);
+        Ok(found.or_else(|| takes_all().then_some(facts.min)))
     }
 
     async fn is_young(self, lane: &Lane, key: &QueueKey) -> bool {

@@ -92,6 +92,7 @@ impl Pull {
         }
         let member = clients.consumers.member_over(request.group, request.connection);
         let consumer = member.map_or_else(|| parameters.consumer_before_heartbeat(), Member::reader);
+        let is_of_library = member.is_some_and(|member| member.is_of_library);
         let member = member.map(|member| Arc::clone(&member.client));
         drop(clients);
 
@@ -111,6 +112,7 @@ impl Pull {
         let now = node.now();
         let mut visit = (tables.is_master() && is_accounted(request.group)).then(|| Visit {
             reader: consumer,
+            is_of_library,
             client: client.as_ref(),
             connection: request.connection,
             drops_failures: drops_failures(node, parameters.keeps),

@@ -50,7 +50,9 @@ pub(crate) struct BroadcastReuse {
     pub from: i64,
     /// When the offsets were marked as reused, by the wall clock.
     pub time: Millis,
-    /// A hash of the lasting part of the client id, for each member that has pulled since.
+    /// The highest offset of the lost messages that a member has brought. Java's clients lower no offset in their files.
+    pub brought: i64,
+    /// A hash of the lasting part of the client id, for each member that has pulled since, at `brought` or above.
     pub followers: Vec<u32>,
 }
 

@@ -21,6 +21,9 @@ pub(crate) struct GroupHistory {
     /// When the group was last used, by the wall clock. Absent while it is in use.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub idle_since: Option<Millis>,
+    /// The broker has created the group, and nobody has set its settings since.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_implicit: bool,
 }
 
 /// The beginning of a consumer group in a topic, at one replica group.
@@ -35,6 +38,9 @@ pub(crate) struct GroupStart {
     /// The group must also receive all messages of each queue that was young at `log_end`. A queue is young while its
     /// first message is still stored and recent.
     pub with_young: bool,
+    /// No other group had a position in the topic, so every queue counts as young.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_topics_first: bool,
     pub readers: Readers,
     /// The start waits for its topic to be created.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -45,6 +45,9 @@ pub struct ConsumerData {
     /// Whether members share the messages.
     #[serde(deserialize_with = "known_or_default")]
     pub message_model: MessageModel,
+    /// Whether the client is metaq's library, whose push consumer can seek. metaq only.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub metaq_library: bool,
     /// The client's subscriptions, including that to the retry topic.
     pub subscription_data_set: Vec<SubscriptionData>,
     /// Whether the client runs in RocketMQ's unit mode, in which a deployment is split into units.

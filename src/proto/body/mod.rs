@@ -12,6 +12,7 @@ pub mod client;
 pub mod config_files;
 pub mod connection;
 pub mod data_version;
+pub(crate) mod dead_letters;
 pub mod fuzzing;
 pub mod group;
 pub(crate) mod group_history;

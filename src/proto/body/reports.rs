@@ -223,6 +223,7 @@ pub(crate) struct TopicProgress {
     /// A member has pulled or received.
     pub is_asked_for: bool,
     pub unmatched: Option<Unmatched>,
+    /// The age at which retention deletes unread messages; `None` if it keeps them.
     pub retention_ms: Option<i64>,
     pub barrier: Option<Barrier>,
     /// Why reads from the bucket fail, if the group's next messages are there.

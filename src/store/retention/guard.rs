@@ -163,26 +163,41 @@ impl DiskGuard {
         self.decide_writes(seen, out);
         let manual = self.manual_passes > 0;
         self.manual_passes = self.manual_passes.saturating_sub(1);
-        let above = |limit: u8| {
-            [seen.log, seen.queues].into_iter().flatten().any(|space| self.policy.counted_percent(space) > Some(limit))
+        let reason = if self.policy.clean_forcibly
+            && self.is_above(seen, self.policy.resume_percent())
+            && !self.awaits_successor(seen)
+        {
+            DeleteReason::Forced
+        } else if self.is_tight(seen) {
+            DeleteReason::Space
+        } else if manual {
+            DeleteReason::Manual
+        } else if self.policy.deletes_in(seen.local_hour) {
+            DeleteReason::Hour
+        } else {
+            return;
         };
-        let reason =
-            if self.policy.clean_forcibly && above(self.policy.resume_percent()) && !self.awaits_successor(seen) {
-                DeleteReason::Forced
-            } else if seen.no_space || above(self.policy.max_used_percent) {
-                DeleteReason::Space
-            } else if manual {
-                DeleteReason::Manual
-            } else if self.policy.deletes_in(seen.local_hour) {
-                DeleteReason::Hour
-            } else {
-                return;
-            };
         let count = self.deletable(seen, reason);
         if count > 0 {
             crate::sometimes!(reason == DeleteReason::Hour, "segments were due for deletion in an hour of deleteWhen");
             out.push(RetentionEffect::DeleteSegments { count, min: seen.segments[count].base, reason });
         }
+    }
+
+    fn is_above(&self, seen: &Observation<'_>, percent: u8) -> bool {
+        [seen.log, seen.queues].into_iter().flatten().any(|space| self.policy.counted_percent(space) > Some(percent))
+    }
+
+    /// Whether the disk is so full that segments are deleted at any hour.
+    pub(crate) fn is_tight(&self, seen: &Observation<'_>) -> bool {
+        seen.no_space || self.is_above(seen, self.policy.max_used_percent.min(self.policy.resume_percent()))
+    }
+
+    /// How many of the oldest segments have to go for the disk to be within its limit.
+    pub(crate) fn needed(&self, seen: &Observation<'_>) -> usize {
+        let is_over = self.is_above(seen, self.policy.resume_percent());
+        let over = seen.segments.first().filter(|_| is_over).map_or(0, |it| self.bytes_over(seen).div_ceil(it.len));
+        (over as usize).max(usize::from(seen.no_space))
     }
 
     /// Decides whether to stop or resume writes. Call it again after deleting segments: preallocating the next segment

@@ -4,7 +4,9 @@
 //! 10 s, `cleanResourceInterval`) from what its caller saw on the disk.
 
 mod guard;
+mod owed;
 mod policy;
 
 pub use guard::{DeleteReason, DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment, used_percent};
+pub(crate) use owed::{Hold, Waiter, first_kept};
 pub use policy::{RetentionPolicy, RetentionSettings, RetentionWarning, local_hour};

@@ -89,6 +89,8 @@ pub struct RetentionPolicy {
     pub(super) delete_batch_max: usize,
     /// `diskSpaceEnoughBytes`: a partition with this much free space is below every limit.
     pub(crate) enough_bytes: Option<u64>,
+    /// `keepUnreadMessages`
+    pub(crate) keeps_unread: bool,
 }
 
 impl RetentionPolicy {
@@ -117,6 +119,7 @@ impl RetentionPolicy {
             clean_forcibly: settings.clean_file_forcibly_enable,
             delete_batch_max: batch as usize,
             enough_bytes: None,
+            keeps_unread: true,
         }
     }
 

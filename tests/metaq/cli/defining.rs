@@ -45,7 +45,8 @@ fn a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
     server.done("group reset billing Orders --to begin --yes");
     server.done("send Extra x");
     let smaller = "topics: [{name: Orders, queues: 2}]";
-    let kept = apply("--yes --format {field}:{old}>{new}", smaller);
+    assert!(apply("--yes", smaller).says("the keys of Orders would move"));
+    let kept = apply("--yes --ordered ignore --format {field}:{old}>{new}", smaller);
     assert!(
         kept.out == "queues:4>2\nkeyQueues:broker-a:4>broker-a:2\n"
             && kept.says("stay readable")

@@ -28,18 +28,19 @@ fn key_queues(server: &Server, topic: &str) -> String {
 
 #[test]
 #[ignore = "long tier"]
-fn each_command_that_changes_the_queues_of_keys_warns_or_pauses() {
+fn each_command_that_changes_the_queues_of_keys_refuses_or_pauses() {
     let server = Server::start();
     server.done("topic create Fifo -q 2 --type fifo");
     let _second = start_second(&server, &[]);
     server.exits("broker init broker-b --from broker-a --yes", 0, "the keys of Fifo stay in their queues");
     assert_eq!(key_queues(&server, "Fifo"), "broker-a:2");
-    server.exits("topic update Fifo --queues 3", 0, "can overtake once; `--ordered pause` prevents that");
+    server.done("topic update Fifo --queues 3");
     assert_eq!(key_queues(&server, "Fifo"), "broker-a:3");
 
     server.done("group create g");
     server.done("group reset g Fifo --to begin --yes");
     server.done("send Fifo unread --key k --ordered");
+    server.exits("topic update Fifo --queues 4", 1, "the keys of Fifo would move to other queues");
     let mut pausing = Process::spawn(server.command("topic update Fifo --perm rw --ordered pause --settle 0.2"));
     pausing.line_with("g in Fifo at broker-a");
     assert_eq!(server.run("send Fifo early --key k --ordered").code, Some(1));

@@ -174,7 +174,8 @@ async fn members_that_would_not_get_the_copies_keep_their_miss_and_are_told_the_
     assert_eq!(server.json("group missed g")[0]["count"], 4);
 
     server.done(&format!("{RESET} --yes"));
-    assert_eq!(server.json("group missed g"), json!([]));
+    server.until("group lag g --format {lag}", |ran| ran.out.trim() != "0");
+    assert_eq!(server.json("group missed g")[0]["count"], 4, "the group has yet to get them");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -95,7 +95,7 @@ async fn a_pause_that_has_opened_one_broker_can_only_be_finished() {
 #[test]
 fn a_pause_without_a_record_is_finished_with_the_permission() {
     let server = with_lag(1, "--type fifo");
-    server.done("topic update T --queues 3 --perm r");
+    server.done("topic update T --queues 3 --perm r --ordered ignore");
     server.exits(&format!("topic update T {PAUSE}"), 0, "--perm rw --ordered pause");
     interrupt(&server, "topic update T --perm rw");
     server.done(&format!("topic update T --perm rw {PAUSE} --ignore-group g"));
@@ -144,7 +144,7 @@ async fn a_plain_topic_whose_queues_are_locked_is_paused() {
     let init = "broker init broker-b --from broker-a";
     let replace = format!("broker replace broker-a --with broker-b --plan {}/plan", text(server.directory()));
     for line in [init, &replace] {
-        server.exits(&format!("{line} --dry-run"), 0, "groups consume T in order");
+        server.exits(&format!("{line} --dry-run"), 1, "`--ordered pause`");
     }
     interrupt(&server, &format!("{init} --yes"));
     server.done(&format!("{init} --yes {PAUSE} --ignore-group g"));

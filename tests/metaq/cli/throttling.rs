@@ -20,6 +20,26 @@ fn with_backlog(count: usize) -> Server {
     server
 }
 
+#[test]
+fn a_pause_holds_at_a_master_that_is_added() {
+    let server = with_backlog(1);
+    server.done("group pause g");
+    let _added = server.start_broker("new", &["--set", "brokerName=new"]);
+    server.until("group list -b new --format {group}:{paused}", |ran| ran.out.contains("g:yes"));
+}
+
+#[test]
+fn a_paused_group_is_not_idle_and_has_a_series() {
+    let server = with_backlog(1);
+    server.done("group pause g");
+    server.done("group update g --rate 7");
+    server.until("group delete --idle 1ms --yes", |ran| ran.says("group g was passed over: it is paused"));
+    let metrics = server.http().get("/metrics").body;
+    for (name, value) in [("metaq_consumer_paused{", " 1"), ("metaq_consumer_rate_limit{", " 7")] {
+        assert!(metrics.lines().any(|line| line.starts_with(name) && line.ends_with(value)), "{name} {metrics}");
+    }
+}
+
 #[tokio::test]
 async fn a_pause_holds_pulls_and_lets_work_in_hand_end() {
     let server = with_backlog(3);

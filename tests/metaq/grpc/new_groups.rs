@@ -27,6 +27,9 @@ async fn a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_recei
     for topic in topics {
         scene.topic(topic, 1, "").await;
         scene.send_at_each_master(topic, "old").await;
+        for broker in scene.holders() {
+            broker.client().await.add_first_group(topic).await;
+        }
     }
     let _telemetry = introduce(&scene.grpc, consumer()).await;
     scene.call(&routing("Routed")).await;
@@ -44,10 +47,31 @@ async fn a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_recei
 }
 
 #[tokio::test]
+async fn a_group_that_nobody_has_created_gets_an_ordered_topic_in_order() {
+    for (topics, is_created) in BOTH_WAYS.into_iter().flat_map(|topics| [(topics, false), (topics, true)]) {
+        let scene = Scene::start(topics, "").await;
+        scene.topic("Steps", 1, "+message.type=FIFO").await;
+        if is_created {
+            scene.group(|_| ()).await;
+        }
+        let holder = scene.holders().next().unwrap().client().await;
+        for step in ["placed", "paid"] {
+            holder.send("Steps", step, &[("__SHARDINGKEY", "order-1")]).await;
+        }
+        let one = ReceiveMessageRequest { batch_size: 1, ..receiving("Steps", scene.holder()) };
+        assert_eq!(bodies(&scene.receive(&one).await), ["placed"]);
+        assert_eq!(scene.receive(&one).await.len(), usize::from(is_created));
+        let settings = introduce(&scene.grpc, consumer()).await.1.settings.unwrap();
+        assert_eq!(settings.subscription.unwrap().fifo, Some(!is_created));
+    }
+}
+
+#[tokio::test]
 async fn a_push_consumer_begins_at_its_subscription_and_other_members_choose_for_themselves() {
     let scene = Scene::start(Topics::Local, OLD_LOG).await;
     let client = scene.remoting().await;
     client.send(TOPIC, "old", &[]).await;
+    client.add_first_group(TOPIC).await;
     let subscribed = scene.cluster.env.clock.now();
     eventually(async || scene.cluster.env.clock.now() > subscribed).await;
     client.send(TOPIC, "before the heartbeat", &[]).await;
@@ -119,6 +143,7 @@ async fn a_consumer_without_settings_begins_at_its_route_query_and_is_a_member_a
     let scene = Scene::start(Topics::Forwarded, OLD_LOG).await;
     let master = scene.remoting().await;
     master.send(TOPIC, "old", &[]).await;
+    master.add_first_group(TOPIC).await;
     scene.call(&routing(TOPIC)).await;
     let routed = scene.cluster.env.clock.now();
     eventually(async || scene.cluster.env.clock.now() > routed).await;

@@ -152,6 +152,52 @@ async fn a_broadcasting_member_is_led_back_with_the_code_that_every_client_follo
 }
 
 #[tokio::test]
+async fn a_broadcasting_member_that_has_followed_is_led_back_until_it_has_passed_its_old_offset() {
+    let mut broker = Broker::start("").await;
+    let client = broker.client().await;
+    send(&client, 0, 20).await;
+    client.join_as(broadcasting(), 1).await;
+    client.get(lite_pull(0, 0)).await;
+    client.get(delete_topic("Orders")).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    for (sent, end) in [(5, 5), (30, 35)] {
+        let client = broker.client().await;
+        send(&client, 0, sent).await;
+        client.join_as(broadcasting(), 1).await;
+        assert_eq!(outcome(&client, lite_pull(0, 20)).await, (response::PULL_RETRY_IMMEDIATELY, 0), "{end}");
+        let mut next = 0;
+        while next < end {
+            next = outcome(&client, lite_pull(0, next)).await.1;
+        }
+        client.ask(lite_pull(0, end)).await;
+        broker = broker.restarted().await;
+    }
+    let client = broker.client().await;
+    client.join_as(broadcasting(), 1).await;
+    assert_eq!(outcome(&client, lite_pull(0, 35)).await, (response::PULL_NOT_FOUND, 35));
+}
+
+#[tokio::test]
+async fn after_a_restore_a_group_that_the_copy_lacks_gets_all_new_messages() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0, 5).await;
+    client.add_first_group("Orders").await;
+    let copy = tempfile::tempdir().unwrap();
+    let broker = broker.restarted_after(async |_, root| copy_tree(root, copy.path())).await;
+    let broker = cut_power(broker, copy.path()).await;
+    let client = broker.client().await;
+    send(&client, 0, 20).await;
+
+    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_RETRY_IMMEDIATELY, 10));
+    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_OFFSET_MOVED, 5));
+    assert_eq!(outcome(&client, lite_pull(0, 5)).await, (response::SUCCESS, 25));
+    let receive = Command::request(request::POP_MESSAGE).with("consumerGroup", "receiver").with("topic", "Orders");
+    let receive = receive.with("queueId", "0").with("maxMsgNums", "32").with("invisibleTime", "600000");
+    assert_eq!(messages(&client.get(receive.with("initMode", "1")).await.body).len(), 20);
+}
+
+#[tokio::test]
 async fn after_a_power_cut_a_stopped_broadcasting_member_is_led_back_also_in_a_queue_that_was_removed() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
@@ -306,6 +352,7 @@ async fn with_assigned_consumer() -> Cluster {
     let client = cluster.broker(0).client().await;
     send(&client, 0, 5).await;
     send(&client, 1, 5).await;
+    client.add_first_group("Orders").await;
     assert_eq!(client.first_offset("cg").await, None);
     assert_eq!(outcome(&client, lite_pull(0, 5)).await, (response::PULL_NOT_FOUND, 5));
     send(&client, 0, 1).await;
@@ -335,12 +382,52 @@ async fn a_pull_consumer_keeps_its_position_in_a_queue_where_it_has_never_commit
 }
 
 #[tokio::test]
+async fn a_pull_consumer_that_has_never_committed_goes_on_where_its_pulls_began() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
+    client.add_first_group("Orders").await;
+    for queue in [0, 1] {
+        send(&client, queue, 5).await;
+    }
+    for queue in [0, 1] {
+        client.ask(lite_pull(queue, 5)).await;
+        send(&client, queue, 3).await;
+    }
+    // It fetches queue 0 to its end, and crashes.
+    for from in [5, 8] {
+        client.ask(lite_pull(0, from)).await;
+    }
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    for queue in [0, 1] {
+        assert_eq!(client.get(with(query_offset("cg", true), "queueId", queue)).await.ext("offset"), Some("5"));
+    }
+}
+
+#[tokio::test]
+async fn a_topics_first_group_gets_all_its_messages_and_a_later_one_only_new_ones() {
+    for member in [push(), pull()] {
+        let broker = Broker::start(OLD_LOG).await;
+        let client = broker.client().await;
+        send(&client, 0, 5).await;
+        assert_eq!(client.first_offset("cg").await, Some(0), "before its heartbeat");
+        client.join_as(member, 1).await;
+        assert_eq!(client.first_offset("cg").await, Some(0));
+        let later = broker.client().await;
+        later.join_as(ConsumerData { group_name: "later".into(), ..push() }, 1).await;
+        assert_eq!(later.first_offset("later").await, Some(5));
+    }
+}
+
+#[tokio::test]
 async fn a_consumers_first_pull_gives_its_group_a_position_in_each_queue_without_a_heartbeat() {
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
     client.get(create_topic("Orders", 2, "")).await;
     send(&client, 0, 10).await;
     send(&client, 1, 5).await;
+    client.add_first_group("Orders").await;
     let by_code = Command { code: request::LITE_PULL_MESSAGE, ..with(lite_pull(0, 4), "sysFlag", 4) };
     for (group, command) in [("flag", lite_pull(0, 4)), ("code", by_code), ("commit", push_pull(4))] {
         client.get(with(command, "consumerGroup", group)).await;
@@ -392,7 +479,7 @@ async fn a_removed_queue_is_missed_by_a_cpp_pull_consumer_that_has_sent_no_heart
     assert_eq!(outcome(&client, pull).await, (response::SUCCESS, 1));
     send(&client, 1, 3).await;
     client.get(create_topic("Orders", 1, "")).await;
-    assert_eq!(missed(&client).await, json!([[1, 1, 4, "removedQueue"]]));
+    assert_eq!(missed(&client).await, json!([[1, 0, 4, "removedQueue"]]));
 }
 
 #[tokio::test]
@@ -418,7 +505,7 @@ async fn a_removed_queue_is_missed_until_it_returns_and_a_later_group_begins_the
 }
 
 #[tokio::test]
-async fn a_seek_is_recorded_until_a_reset_goes_back_over_it() {
+async fn a_seek_is_recorded_until_the_group_gets_the_messages() {
     let mut cluster = Cluster::with_orders(1, 1).await;
     let tools = Tools::new(cluster.nameserver());
     let client = cluster.broker(0).client().await;
@@ -432,13 +519,18 @@ async fn a_seek_is_recorded_until_a_reset_goes_back_over_it() {
     assert_eq!(missed(&client).await, json!([[0, 0, 7, "seek"]]));
     assert_eq!(report(&client, "cg").await["passedOver"], json!({ "Orders": 7 }));
     eventually(async || tools.run_async("group reset cg Orders --to begin --yes").await.code == Some(0)).await;
+    assert_eq!(tools.run_async("group reset cg Orders --undo --yes").await.code, Some(0));
+    assert_eq!(missed(&client).await, json!([[0, 0, 7, "seek"]]));
+    assert_eq!(tools.run_async("group reset cg Orders --to begin --yes").await.code, Some(0));
+    client.join_as(pull(), 1).await;
+    assert_eq!(outcome(&client, lite_pull(0, 0)).await, (response::SUCCESS, 10));
     assert_eq!((missed(&client).await, &report(&client, "cg").await["passedOver"]), (json!([]), &json!({})));
 }
 
 #[tokio::test]
 async fn retention_is_recorded_for_the_messages_that_a_group_has_received_and_not_acknowledged() {
     let settings = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=600000\n";
-    let broker = Broker::start(settings).await;
+    let broker = Broker::start(&format!("{settings}keepUnreadMessages=false\n")).await;
     let client = broker.client().await;
     client.get(create_group(r#"{"groupName":"cg","attributes":{"+start":"begin"}}"#)).await;
     send(&client, 0, 3).await;
@@ -662,7 +754,7 @@ async fn version_10_opens_with_its_misses_marks_and_starts() {
     let client = broker.client().await;
     let report = report(&client, "seeker").await;
     assert_eq!((&report["passedOver"], positions(&client, "seeker").await), (&json!({ "Orders": 2 }), vec![3]));
-    assert_eq!(client.first_offset("seeker").await, None);
+    assert_eq!(client.first_offset("seeker").await, Some(0));
     for group in ["billing", "everyone"] {
         assert_eq!(next_offset(&client.pull(group, "Again", 1, Duration::ZERO).await), 0, "{group}");
     }

@@ -42,6 +42,7 @@ async fn send(client: &Client, offsets: std::ops::Range<i64>) {
         client.send("Orders", &offset.to_string(), &[]).await;
         client.wait_messages("audit", "Orders", offset).await;
     }
+    client.add_first_group("Orders").await;
     tokio::time::sleep(Duration::from_millis(3)).await;
 }
 
@@ -269,6 +270,18 @@ async fn a_pull_consumer_that_commits_is_moved_back_from_the_end_of_a_queue_that
 }
 
 #[tokio::test]
+async fn a_topics_first_group_gets_the_old_messages_of_a_master_that_has_had_no_heartbeat() {
+    let cluster = Cluster::start(2, OLD_LOG).await;
+    cluster.make_topic("Orders", 1).await;
+    let (empty, filled) = (cluster.broker(0).client().await, cluster.broker(1).client().await);
+    filled.send("Orders", "old", &[]).await;
+    filled.wait_messages("audit", "Orders", 0).await;
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    empty.join_as(push("cg"), 1).await;
+    assert_eq!(filled.first_offset("cg").await, Some(0));
+}
+
+#[tokio::test]
 async fn a_pull_before_any_heartbeat_is_moved_back_to_the_groups_start_at_another_master() {
     let (first_broker, second_broker) = old_masters().await;
     let first = first_broker.client().await;
@@ -348,13 +361,11 @@ async fn a_pull_consumer_that_has_never_committed_goes_on_where_its_predecessor_
 
     let second = broker.client().await;
     second.join_as(pull("cg"), 1).await;
-    assert_eq!(second.first_offset("cg").await, None);
-    let moved = second.pull("cg", "Orders", 5, Duration::ZERO).await;
-    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 2));
+    assert_eq!(second.first_offset("cg").await, Some(2));
     assert_eq!(next_offset(&second.pull("cg", "Orders", 2, Duration::ZERO).await), 5);
 
     // It may ask again while it runs.
-    assert_eq!(second.first_offset("cg").await, None);
+    assert_eq!(second.first_offset("cg").await, Some(2));
     assert_eq!(second.pull("cg", "Orders", 5, Duration::ZERO).await.code, response::PULL_NOT_FOUND);
 }
 

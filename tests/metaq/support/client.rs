@@ -196,6 +196,14 @@ impl Client {
         self.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())
     }
 
+    /// Gives another group a position in the topic, so that the test's groups are not its first.
+    pub async fn add_first_group(&self, topic: &str) {
+        self.get(super::create_group(r#"{"groupName":"earlier"}"#)).await;
+        let mut commit = super::commit_offset("earlier", 0);
+        commit.ext.set("topic", topic);
+        self.get(commit).await;
+    }
+
     pub async fn topics(&self) -> TopicConfigSerializeWrapper {
         from_slice(&self.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await.body).unwrap()
     }

@@ -20,7 +20,7 @@ use crate::support::{
 const WEEK_MS: i64 = 7 * 86_400_000;
 
 fn settings() -> String {
-    [&FILES[..], &EXPIRED[1..], &["diskSpaceEnoughBytes=1"]].concat().join("\n")
+    [&FILES[..], &EXPIRED[1..], &["diskSpaceEnoughBytes=1", "keepUnreadMessages=false"]].concat().join("\n")
 }
 
 #[tokio::test(flavor = "multi_thread")]

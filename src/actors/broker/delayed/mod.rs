@@ -7,6 +7,7 @@
 //! If retention wants to delete the segment of a pending message, the message moves to the `TimerActor`.
 
 mod catch_up;
+mod open_letters;
 mod promises;
 
 use std::collections::BTreeSet;

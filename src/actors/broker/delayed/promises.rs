@@ -1,17 +1,20 @@
-//! Tells retention which delayed messages and half messages are still pending, so that it keeps their segments.
+//! Tells retention which messages are unread, delayed or undecided, so that it keeps their segments.
 //! It also supplies the topics' retention times, and runs the tasks that accompany each retention pass, such as
 //! expiring idle lite topics.
 
 use std::sync::{Arc, Weak};
 
+use super::open_letters::open_letters;
+use crate::actors::broker::transaction_checker::undecided_given_up;
 use crate::actors::state::{Log, Node, Tables, lite};
 use crate::broker::role::Role;
 use crate::maps::CollectMap;
 use crate::proto::QueueOffset;
 use crate::proto::message::DelayLevels;
-use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
+use crate::proto::message::system::{TRANS_CHECK_MAX_TIME_TOPIC, TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
 use crate::store::Store;
-use crate::store::holds::{DelayProgress, Promises};
+use crate::store::holds::{DelayProgress, Promises, Unread};
+use crate::store::retention::Waiter;
 
 struct BrokerPromises {
     role: Role,
@@ -46,6 +49,18 @@ impl Promises for BrokerPromises {
 
     fn reserve_times(&self) -> Vec<(Arc<str>, i64)> {
         self.tables.topics().reserve_times().clone().into_iter().collect()
+    }
+
+    fn unread(&self, store: &Store) -> Vec<Unread> {
+        let Some(log) = self.log.upgrade().filter(|_| !self.role.is_slave()) else { return Vec::new() };
+        let mut unread = self.tables.unread(store);
+        unread.extend(open_letters(&log, &self.tables));
+        if let Some(queue) = store.queue(TRANS_CHECK_MAX_TIME_TOPIC, 0)
+            && !matches!(undecided_given_up(&log), Ok(0))
+        {
+            unread.push(Unread { queue, from: QueueOffset(0), waiter: Waiter::GivenUpTransactions });
+        }
+        unread
     }
 
     fn on_pass(&self) {

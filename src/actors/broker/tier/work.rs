@@ -1,5 +1,6 @@
 //! Picks a master's next object storage job. Only one runs at a time, so no other job changes the catalog under it.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use super::jobs::Job;
 use crate::actors::state::tier::{Concern, Tier, TierMessage};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
-use crate::env::{Canary, Millis, spawn};
+use crate::env::{Canary, Millis, offload, spawn};
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped, Shortening};
@@ -219,7 +220,11 @@ impl Worker {
                     let Some(policy) = self.tier.governance().known.as_ref().map(|it| Arc::clone(&it.in_force)) else {
                         continue;
                     };
-                    let retention_ms = |topic: &str| policy.retention_ms(topic, &|topic| Some(job.retention_ms(topic)));
+                    let held = self.held_topics().await;
+                    let retention_ms = |topic: &str| match held.contains(topic) {
+                        true => i64::MAX,
+                        false => policy.retention_ms(topic, &|topic| Some(job.retention_ms(topic))),
+                    };
                     let is_overdue = self.turns.has_failed_long(work);
                     let left_to = self.making.map_or(log.min, |backup| backup.start.min(log.min));
                     match tier.catalog(|catalog| Expiry::plan(catalog, left_to, wall, retention_ms))? {
@@ -247,6 +252,17 @@ impl Worker {
             break;
         }
         None
+    }
+
+    /// The topics of which nothing expires in the bucket, because a group has yet to finish messages there.
+    async fn held_topics(&mut self) -> BTreeSet<Arc<str>> {
+        let TierParts { node, log, tables, .. } = self.parts.clone();
+        if !node.settings().extra.keep_unread_messages || node.env.canary(Canary::UnreadDeleted) {
+            return BTreeSet::new();
+        }
+        let held = offload(&*node.env.disk, async move { tables.unread_in_bucket(&log.store) }).await;
+        crate::sometimes!(!held.is_empty(), "a group that is behind held its topic in the bucket");
+        held
     }
 
     fn start<F: Future<Output = Outcome> + Send + 'static>(

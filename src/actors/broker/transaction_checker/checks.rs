@@ -1,4 +1,4 @@
-//! Sends back-checks for open transactions, and gives up those that stay undecided.
+//! Sends back-checks for open transactions, and with `transactionCheckMax` gives up those that stay undecided.
 //!
 //! As in RocketMQ, each back-check first rewrites the half message at the end of its queue, with the new count of
 //! checks. So the count survives a restart.
@@ -11,9 +11,10 @@ use super::{Outcomes, State, TransactionMessage};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::broker::transaction::sender::Recipients;
 use crate::broker::transaction::{
-    CheckRules, Decision, Due, DueKind, Place, ROLL_DISTANCE, TransactionId, put_again_edits,
+    CheckRules, Decision, Due, DueKind, Patience, Place, ROLL_DISTANCE, TransactionId, put_again_edits,
 };
 use crate::broker::{Effect, Report};
+use crate::config::NO_CHECK_MAX;
 use crate::env::{Canary, Threshold, debug_invariant};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::{BodyCrc, NewRecord, Parsed, RecordView, hash, parse, properties, system};
@@ -26,6 +27,8 @@ const STEP_MAX: usize = 256;
 const STEP_BYTES: usize = 4 << 20;
 /// A transaction is given up this many back-check rounds before its half message expires.
 const ROUNDS_BEFORE_EXPIRY: u64 = 2;
+/// An overdue transaction is back-checked in one of this many rounds.
+const OVERDUE_ROUNDS: u64 = 10;
 
 /// A round of back-checks in progress: the range of the half queue that is left to check. Rewritten half messages land
 /// beyond it, so a round checks each transaction once.
@@ -54,6 +57,7 @@ impl State {
         self.follow();
         self.count_given_up();
         if let Some(ledger) = &self.ledger {
+            self.rounds += 1;
             self.pass = Some(Pass { from: QueueOffset(0), to: ledger.next() });
             // The cast fails only if the actor is stopping.
             let _ = myself.cast(TransactionMessage::Ask);
@@ -174,12 +178,12 @@ impl State {
     fn check_rules(&self) -> CheckRules {
         let config = &self.node.settings().config;
         let reserved_ms = config.file_reserved_time.saturating_mul(3_600_000);
-        CheckRules {
-            timeout_ms: config.transaction_time_out,
-            checks_max: config.transaction_check_max,
-            age_max_ms: reserved_ms
-                .saturating_sub(config.transaction_check_interval.saturating_mul(ROUNDS_BEFORE_EXPIRY)),
-        }
+        let margin_ms = config.transaction_check_interval.saturating_mul(ROUNDS_BEFORE_EXPIRY);
+        let patience = match config.transaction_check_max {
+            NO_CHECK_MAX.. => Patience::Endless { asks_overdue: self.rounds.is_multiple_of(OVERDUE_ROUNDS) },
+            checks_max => Patience::Limited { checks_max, age_max_ms: reserved_ms.saturating_sub(margin_ms) },
+        };
+        CheckRules { timeout_ms: config.transaction_time_out, patience }
     }
 
     /// Creates and saves `TRANS_CHECK_MAX_TIME_TOPIC`, and returns whether that worked. It must precede giving a

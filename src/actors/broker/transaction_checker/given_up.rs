@@ -43,7 +43,7 @@ impl State {
         if self.counted.as_ref() == Some(&extents) {
             return;
         }
-        let undecided = undecided(&self.log);
+        let undecided = undecided_given_up(&self.log);
         self.reading.note("count given-up transactions", &undecided);
         if let Ok(undecided) = undecided {
             self.half_messages.given_up.undecided.store(undecided, Ordering::Relaxed);
@@ -52,7 +52,7 @@ impl State {
     }
 }
 
-fn undecided(log: &Log) -> Result<u64, StoreError> {
+pub(crate) fn undecided_given_up(log: &Log) -> Result<u64, StoreError> {
     let Some(queue) = log.store.queue(system::TRANS_CHECK_MAX_TIME_TOPIC, 0) else { return Ok(0) };
     let mut oldest = Vec::new();
     log.store.entries_unconfirmed_too(&queue, queue.min(), 1, &mut oldest)?;

@@ -37,6 +37,7 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
+pub(crate) use given_up::undecided_given_up;
 use given_up::{Extents, GivenUp};
 
 /// How often a slave that is being promoted checks whether it has become the master. Only then can it write the op
@@ -104,6 +105,7 @@ pub enum TransactionMessage {
 #[derive(Debug, Default)]
 pub struct HalfMessages {
     open: AtomicUsize,
+    overdue: AtomicUsize,
     /// The actor's next offset to read in the half queue. All half messages from there on count as open.
     next: AtomicU64,
     /// The number of open transactions by topic, and `next` at that time.
@@ -118,6 +120,11 @@ impl HalfMessages {
     pub(crate) fn count(&self, max: QueueOffset) -> usize {
         let unread = max.0.saturating_sub(self.next.load(Ordering::Relaxed)) as usize;
         self.open.load(Ordering::Relaxed).saturating_add(unread)
+    }
+
+    /// The number of transactions that are open after 15 back-checks. Only a master's number is current.
+    pub(crate) fn overdue(&self) -> usize {
+        self.overdue.load(Ordering::Relaxed)
     }
 
     /// The number of open transactions by topic, and the offset in the half queue from which on they are not counted.
@@ -150,6 +157,7 @@ impl HalfMessages {
 
     fn publish(&self, ledger: &HalfLedger) {
         self.open.store(ledger.open(), Ordering::Relaxed);
+        self.overdue.store(ledger.overdue(), Ordering::Relaxed);
         self.next.store(ledger.next().0, Ordering::Relaxed);
         *lock(&self.by_topic) = (ledger.by_topic().clone(), ledger.next());
     }
@@ -200,6 +208,8 @@ pub struct State {
     pending: Vec<(TransactionRequest, Done)>,
     /// The round of back-checks under way.
     pass: Option<Pass>,
+    /// The rounds of back-checks that have begun.
+    rounds: u64,
     /// When the half queue was last read to its end, in monotonic time.
     followed: Millis,
     /// Holds back the progress (the half and op queue offsets at which recovery begins) until the records that it
@@ -236,6 +246,7 @@ impl Actor for TransactionChecker {
             ledger: None,
             pending: Vec::new(),
             pass: None,
+            rounds: 0,
             progress: FlushedProgress::new(),
             saved: None,
             counted: None,

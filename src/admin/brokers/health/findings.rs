@@ -64,7 +64,8 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
     if disk >= DISK_FAILS && free < FREE_FAILS {
         findings.push((State::Failed, sentence!("{0}: writes stop soon, or have stopped", percent.clone())));
     } else if disk >= DISK_WARNS && free < 1.0 {
-        findings.push((State::Warning, sentence!("{0}: old messages are deleted early", percent.clone())));
+        findings
+            .push((State::Warning, sentence!("{0}: retention deletes early what it need not keep", percent.clone())));
     } else if disk >= DISK_WARNS && free < FREE_WARNS {
         findings
             .push((State::Warning, sentence!("{0}: little more than diskSpaceEnoughBytes is free", percent.clone())));

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use futures::stream::{self, StreamExt};
 
+use crate::admin::Cluster;
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::named;
-use crate::admin::{Cluster, note};
 use crate::client::{Error, IN_FLIGHT};
 use crate::proto::body::BrokerData;
 use crate::proto::body::reports::GroupSummary;
@@ -69,16 +69,5 @@ impl Readers {
                  them time with `--settle`"
             )
         })
-    }
-}
-
-/// Warns that messages may be reordered. For a command without `--ordered` that changes the queues of plain topics with
-/// orderly consumers.
-pub fn warn_of_locked_topics(cluster: &Cluster, topics: &str) {
-    if !topics.is_empty() {
-        note!(
-            cluster,
-            "warning: groups consume {topics} in order; if their keys move, messages can overtake once; `--ordered pause` prevents that"
-        );
     }
 }

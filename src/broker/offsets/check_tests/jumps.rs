@@ -7,8 +7,8 @@ use super::*;
 fn inv_acc_3_a_commit_above_the_frontier_is_ignored_or_recorded() {
     for (reader, admission, missed) in [
         (Push, Admission::Ignored, vec![]),
-        (SeekingPush, Admission::Admitted, vec![(10..30, MissCause::Seek)]),
-        (Pull, Admission::Admitted, vec![(10..30, MissCause::Seek)]),
+        (SeekingPush, Admission::Admitted, vec![(0..30, MissCause::Seek)]),
+        (Pull, Admission::Admitted, vec![(0..30, MissCause::Seek)]),
         (Broadcasting, Admission::Admitted, vec![]),
         (Anonymous, Admission::Admitted, vec![]),
     ] {
@@ -54,7 +54,7 @@ fn a_read_counts_only_for_the_member_that_goes_on_from_it() {
         (vec![(Anonymous, 1, 30), (Broadcasting, 1, 40)], None),
         (vec![(Anonymous, 1, 30), (Pull, 1, 40)], Some(0..30)),
         (vec![(Anonymous, 2, 0), (Anonymous, 1, 30), (Pull, 1, 40)], Some(0..30)),
-        (vec![(Anonymous, 2, 0), (Anonymous, 2, 10), (Pull, 1, 0), (Pull, 1, 25)], Some(10..25)),
+        (vec![(Anonymous, 2, 0), (Anonymous, 2, 10), (Pull, 1, 0), (Pull, 1, 25)], Some(0..25)),
         (vec![(Broadcasting, 2, 30), (Pull, 1, 30)], Some(0..30)),
     ] {
         let mut master = Master::with(Some(First::at(0)), 50);
@@ -106,15 +106,20 @@ fn a_pull_that_a_reset_has_overtaken_is_no_jump() {
 }
 
 #[test]
-fn inv_acc_3_a_pull_records_what_retention_has_deleted_unless_an_earlier_master_may_have_handed_it_out() {
-    for (restarts, from, is_missed) in
-        [(false, 0, true), (false, 20, true), (true, 0, true), (true, 20, false), (true, 50, false)]
-    {
+fn inv_acc_3_a_pull_records_what_retention_has_deleted_unless_it_commits_that_after_a_restart() {
+    for (restarts, from, finished, is_missed) in [
+        (false, 0, None, true),
+        (false, 20, Some(20), true),
+        (true, 0, None, true),
+        (true, 50, None, true),
+        (true, 50, Some(19), true),
+        (true, 50, Some(20), false),
+    ] {
         let mut master = Master { min: 20, ..Master::with(Some(First::at(0)), 50) };
         if restarts {
             master.restart(50, false);
         }
-        master.arrive(&client(Pull, 1), from, None, false);
+        master.arrive(&client(Push, 1), from, finished, false);
         let missed = Vec::from_iter(is_missed.then_some((0..20, MissCause::Retention)));
         assert_eq!(master.missed(), missed, "at {from}, restarts: {restarts}");
     }

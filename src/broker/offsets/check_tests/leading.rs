@@ -37,7 +37,7 @@ fn a_pull_beyond_the_end_is_led_to_the_first_message_that_the_group_may_lack() {
 fn code_21_takes_no_client_that_commits_its_target_past_unfinished_messages() {
     for (reader, id) in [(Push, "host@1234"), (Pull, "host@0123456789abcdef")] {
         let mut master = Master::with(Some(First::at(0)), 50);
-        let member = Client { id: Some(id.into()), ..client(reader, 1) };
+        let member = Client { id: Some(id.into()), is_of_library: reader == Pull, ..client(reader, 1) };
         master.pull(&member, 0, None).unwrap();
         let leads = [0, 0].map(|_| master.pull(&member, 1000, None));
         assert_eq!(leads, [Err(Lead::Retry(10)), Err(Lead::Moved(0))], "{id}");

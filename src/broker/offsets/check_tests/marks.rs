@@ -83,14 +83,15 @@ fn a_client_may_commit_up_to_where_it_was_served() {
 }
 
 #[test]
-fn a_member_that_has_lost_a_response_goes_on_over_a_new_connection_before_its_heartbeat() {
+fn a_client_without_a_heartbeat_is_not_taken_for_the_member_that_was_given_its_offset() {
     for reader in [Pull, Broadcasting] {
         let mut master = Master { end: 50, ..after_a_lost_tail(reader) };
         for from in [5, 15] {
             master.pull(&client(reader, 2), from, None).unwrap();
         }
-        for from in [15, 25, 35] {
-            assert_eq!(master.pull(&client(Anonymous, 3), from, None), Ok(from..from + 10), "{reader:?}");
+        for (connection, from) in [(3, 15), (4, 25)] {
+            let outcome = master.pull(&client(Anonymous, connection), from, None);
+            assert!(matches!(outcome, Err(Lead::Moved(5) | Lead::Retry(5))), "{reader:?}: {outcome:?}");
         }
     }
 }

@@ -127,8 +127,8 @@ struct ApplyFile {
     /// With --dry-run: exit with 1 if the cluster is not as the files say
     #[arg(long, requires = "dry_run")]
     check: bool,
-    /// For unattended runs: change nothing and fail if keys would move without --ordered, or if an existing user's secret is not
-    /// that of its file in --secrets
+    /// For unattended runs: change nothing and fail if any keys might move without --ordered, or if an existing user's
+    /// secret is not that of its file in --secrets
     #[arg(long, env = "METAQ_APPLY_STRICT", hide_env_values = true)]
     strict: bool,
     #[command(flatten)]

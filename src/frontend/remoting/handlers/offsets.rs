@@ -2,7 +2,6 @@
 
 use super::{Call, Refused};
 use crate::broker::QueueKey;
-use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::offsets::Commit;
 use crate::broker::send_back::Keeps;
 use crate::env::Millis;
@@ -30,7 +29,7 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
         // ahead, and `age_ms` is too small if the request was held up.
         let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
         let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
-        Box::pin(starts.begin(&call.lane, group, &header.topic, RequestedStart::new(Wish::Last, version))).await?;
+        Box::pin(starts.subscribe(&call.lane, group, &header.topic, version)).await?;
     }
     let queue = QueueKey::new(&*header.topic, header.queue_id);
     let offset = starts.query(&call.lane, group, &queue, call.connection.id(), header.set_zero_if_not_found).await?;

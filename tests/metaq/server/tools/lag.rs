@@ -13,7 +13,13 @@ fn expired_messages_do_not_wait() {
     let site = start_site();
     let hours: Vec<_> = (0..24).map(|hour| format!("{hour:02}")).collect();
     let always = format!("deleteWhen={}", hours.join(";"));
-    let _broker = start_broker(&site, "C", "a", 0, &[&always, "fileReservedTime=0", "cleanResourceInterval=100"]);
+    let _broker = start_broker(
+        &site,
+        "C",
+        "a",
+        0,
+        &[&always, "fileReservedTime=0", "cleanResourceInterval=100", "keepUnreadMessages=false"],
+    );
     site.done("topic create T -q 1");
     site.done("topic create Filler -q 1");
     site.done("group create g");

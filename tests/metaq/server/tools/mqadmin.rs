@@ -73,6 +73,8 @@ fn an_unknown_cluster_is_an_error_for_every_command() {
 fn topics_and_groups_are_changed_in_the_named_cluster_only() {
     let (site, test, _live) = two_clusters();
     site.done("mqadmin updateTopic -c Live -t T -r 1 -w 1 -o true");
+    site.exits("mqadmin updateTopic -c Test -t T -r 2 -w 2 -o true", 1, "the keys of T would move");
+    site.done("topic order T --fix test:2 --cluster Test");
     site.done("mqadmin updateTopic -c Test -t T -r 2 -w 2 -o true");
     assert_eq!(site.rows("topic order T", "{broker}:{queues}"), "live:1|test:2");
     site.done("topic order T --fix test:1 --cluster Test");

@@ -1,0 +1,115 @@
+//! Retention waits for a group that has stopped, while another topic fills the disk (INV-RET-3).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::proto::remoting::response;
+
+use crate::checkers::Violation;
+use crate::client::peer::number;
+use crate::client::requests;
+use crate::kit::operator::{Operator, Request};
+use crate::kit::promises::OWED_KEPT;
+use crate::plan::Plan;
+use crate::scenarios::Scenario;
+use crate::well_known::{GROUP, TOPIC};
+use crate::world::{Verdict, World};
+
+pub const STOPPED_GROUP: Scenario = Scenario {
+    name: "retention_waits",
+    mark: "an unread message held the oldest segment of a filling disk",
+    story: "finished messages make room, and those of a stopped group do not: sends are refused by its name, through a restart, \
+            until it commits, is reset, or loses its topic",
+    draft: |d| {
+        d.lan().set("cleanFileForciblyEnable", true);
+        d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const NAMED: &str = "a full disk names the group that holds it";
+const GOES_ON: &str = "finished messages make room";
+const CAPACITY: u64 = 500 << 10;
+const BODY_BYTES: usize = 3_000;
+/// Enough sends to fill the disk one and a half times.
+const FLOOD: u64 = CAPACITY * 3 / 2 / BODY_BYTES as u64;
+/// A deletion waits for the next fsync of the queues, which comes every 10 s.
+const ROOM_WITHIN: Duration = Duration::from_secs(30);
+/// After a crash, a broker doubts for two minutes a commit of messages that it has not handed out.
+const COMMITS_DOUBTED: Duration = Duration::from_secs(125);
+const STOPPED: &str = "stopped";
+const QUIET: &str = "quiet";
+const OWED: u64 = 3;
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let mut operator = Operator::start(&world, &plan).await;
+    let mut random = world.random("waiting");
+    world.disk(operator.broker).set_capacity(CAPACITY);
+    for setup in [requests::make_topic(QUIET, 1), requests::make_group(STOPPED), requests::make_group(GROUP)] {
+        operator.cluster.ask(0, setup).await?;
+    }
+    operator.cluster.ask(0, requests::commit(STOPPED, QUIET, 0, 0)).await?;
+    sends_go_on(&mut operator).await?;
+
+    for _ in 0..OWED {
+        let send = Request { topic: QUIET, queue: 0, ..Request::new(&world) };
+        send_when_there_is_room(&mut operator, &send).await?.map_err(|remark| Violation::new(GOES_ON, remark))?;
+    }
+    for restarts in [false, true] {
+        if restarts {
+            operator.restart(&plan, &mut random).await?;
+            world.sleep(COMMITS_DOUBTED).await;
+        }
+        let refusal = flood(&mut operator).await?;
+        let min = number(&operator.call(requests::min_offset(QUIET, 0)).await?, "offset");
+        if min != Some(0) {
+            return Err(Violation::new(
+                OWED_KEPT,
+                format!("{STOPPED} is owed {QUIET} from offset 0, which begins at {min:?}"),
+            ));
+        }
+        if !refusal.as_ref().is_some_and(|it| it.contains(&format!("`metaq group reset {STOPPED} {QUIET} --to end`"))) {
+            return Err(Violation::new(NAMED, format!("sends end with {refusal:?}")));
+        }
+    }
+
+    let ways_out = [
+        requests::commit(STOPPED, QUIET, 0, OWED),
+        requests::reset(STOPPED, QUIET, 0, Some(OWED), 0),
+        requests::delete_topic(QUIET),
+    ];
+    operator.cluster.ask(0, random.pick(&ways_out).clone()).await?;
+    sends_go_on(&mut operator).await
+}
+
+async fn sends_go_on(operator: &mut Operator) -> Verdict {
+    flood(operator).await?.map_or(Ok(()), |remark| Err(Violation::new(GOES_ON, remark)))
+}
+
+/// Sends to a topic whose group finishes each message at once. Returns the remark of a refusal that lasts.
+async fn flood(operator: &mut Operator) -> Result<Option<String>, Violation> {
+    for _ in 0..FLOOD {
+        let send = Request { queue: 0, bytes: BODY_BYTES, ..Request::new(&operator.cluster.world) };
+        match send_when_there_is_room(operator, &send).await? {
+            Ok(offset) => drop(operator.call(requests::commit(GROUP, TOPIC, 0, offset + 1)).await?),
+            Err(remark) => return Ok(Some(remark)),
+        }
+        operator.cluster.world.sleep(Duration::from_millis(300)).await;
+    }
+    Ok(None)
+}
+
+/// Returns the message's offset, or the remark of the last refusal.
+async fn send_when_there_is_room(operator: &mut Operator, send: &Request) -> Result<Result<u64, String>, Violation> {
+    let world = operator.cluster.world.clone();
+    let deadline = world.now() + ROOM_WITHIN;
+    loop {
+        let answer = operator.call(send.command()).await?;
+        match number(&answer, "queueOffset").filter(|_| answer.code == response::SUCCESS) {
+            Some(offset) => return Ok(Ok(offset)),
+            None if world.now() > deadline => return Ok(Err(answer.remark.unwrap_or_default().to_string())),
+            None => world.sleep(Duration::from_secs(1)).await,
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Retention keeps the messages that somebody waits for (INV-RET-3).
+
+use std::time::Duration;
+
+use metaq::Embedded;
+use metaq::env::Space;
+use tempfile::TempDir;
+
+use crate::store::support::{Faults, failing_world};
+use crate::support::{Tools, eventually};
+
+/// Each segment has expired once the next one begins, and is due for deletion in every hour.
+const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=100\n\
+    diskSpaceEnoughBytes=0\ndeleteWhen=0;1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;16;17;18;19;20;21;22;23\n";
+
+struct Scene {
+    cluster: Embedded,
+    faults: std::sync::Arc<Faults>,
+    data: TempDir,
+}
+
+impl Scene {
+    /// Runs the commands `lines`, and then fills some segments with another topic.
+    async fn after(lines: &[&str]) -> Scene {
+        let (env, faults) = failing_world();
+        let data = TempDir::new().unwrap();
+        *faults.space.lock().unwrap() = Some(Space { total: 100 << 30, available: 90 << 30 });
+        let cluster = Embedded::start(&env, data.path(), KEEP_NOTHING).await.unwrap();
+        let scene = Scene { cluster, faults, data };
+        for line in lines {
+            scene.done(line).await;
+        }
+        for _ in 0..3 {
+            scene.done(&format!("send Filler --compress none {}", "x".repeat(40_000))).await;
+        }
+        // A restart syncs the queues, which a deletion waits for.
+        let Scene { cluster, faults, data } = scene;
+        cluster.stop().await.unwrap();
+        Scene { cluster: Embedded::start(&env, data.path(), KEEP_NOTHING).await.unwrap(), faults, data }
+    }
+
+    fn tools(&self) -> Tools {
+        Tools::new(self.cluster.nameserver())
+    }
+
+    async fn done(&self, line: &str) -> String {
+        let ran = self.tools().run_async(line).await;
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        ran.out
+    }
+
+    fn fill_to(&self, percent: u64) {
+        *self.faults.space.lock().unwrap() = Some(Space { total: 100 << 30, available: (100 - percent) << 30 });
+    }
+
+    fn has_first_segment(&self) -> bool {
+        self.data.path().join("commitlog/00000000000000000000").exists()
+    }
+
+    async fn assert_kept(&self) {
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        assert!(self.has_first_segment());
+    }
+
+    async fn wait_deleted(&self) {
+        eventually(async || !self.has_first_segment()).await;
+    }
+}
+
+const OWED: [&str; 4] = ["topic create T -q 1", "group create g", "group reset g T --to begin --yes", "send T unread"];
+
+#[tokio::test(flavor = "multi_thread")]
+async fn health_and_a_refused_send_name_the_group_that_holds_the_disk_and_the_way_out() {
+    let scene = Scene::after(&[&OWED[..], &["group pause g"]].concat()).await;
+    let way_out = "metaq group reset g T --to end";
+    scene.fill_to(80);
+    eventually(async || scene.tools().run_async("cluster health").await.says(way_out)).await;
+    scene.fill_to(95);
+    eventually(async || scene.tools().run_async("send Filler more").await.says(way_out)).await;
+    assert_eq!(scene.done("tail T --from begin --format {body}").await.trim(), "unread");
+
+    scene.done("group reset g T --to end --yes").await;
+    scene.wait_deleted().await;
+    scene.fill_to(50);
+    eventually(async || scene.tools().run_async("send Filler more").await.code == Some(0)).await;
+    assert!(!scene.done("cluster health").await.contains("retention"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_abandoned_group_loses_expired_messages_only_at_the_disks_limit() {
+    let scene = Scene::after(&OWED).await;
+    scene.fill_to(84);
+    scene.assert_kept().await;
+    scene.fill_to(86);
+    scene.wait_deleted().await;
+    eventually(async || scene.done("group missed g").await.contains("retention")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unread_messages_expire_once_that_is_allowed() {
+    let scene = Scene::after(&OWED).await;
+    scene.assert_kept().await;
+    scene.done("cluster config set broker-a keepUnreadMessages=false --force").await;
+    scene.wait_deleted().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_letter_outlives_its_time_until_it_is_discarded() {
+    let scene = Scene::after(&["group create g", "topic create %DLQ%g -q 1", "send %DLQ%g letter"]).await;
+    scene.assert_kept().await;
+    scene.done("dlq discard g --yes").await;
+    scene.wait_deleted().await;
+}
