@@ -140,8 +140,8 @@ impl Model {
             self.owes_nothing_below(index, queue, position, "the position").await?;
             self.groups[index].account(queue).began_at(position);
             if self.groups[index].member.kind != Kind::Receiving {
-                let commit = self.groups[index].member.cursors.get(&queue).and_then(|cursor| cursor.commit);
-                let is_firm = self.groups[index].has_told_progress(queue) && commit.is_none_or(|it| it >= position);
+                let member = &self.groups[index].member;
+                let is_firm = member.kind.is_push() || member.committed_at.contains(&broker);
                 self.groups[index].account(queue).stands_at(position, is_firm);
             }
         }

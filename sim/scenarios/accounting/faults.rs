@@ -211,7 +211,10 @@ impl Model {
         }
         // Once a send is acknowledged, the master shows its whole log.
         self.stage.insist(broker, SendMessage::new(cluster::TOPIC, 0).command(body_of(0, 8))).await?;
-        self.groups.iter_mut().for_each(|group| group.member.disconnect(broker));
+        for group in &mut self.groups {
+            group.member.disconnect(broker);
+            group.member.drop_led_commits(broker);
+        }
         for queue in Vec::from_iter(self.ranges.keys().copied().filter(|queue| queue.broker == broker)) {
             let end = self.offset(broker, requests::max_offset(TOPIC, queue.id)).await?;
             self.set_end(queue, end);

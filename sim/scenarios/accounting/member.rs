@@ -3,7 +3,7 @@
 //! The member keeps its offsets in memory through errors and restarts of the broker. After a lost connection it goes on
 //! pulling and committing without a heartbeat. If the broker has no offset for it, it chooses the queue's end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -137,6 +137,8 @@ pub struct Member {
     pub cursors: BTreeMap<QueueId, Cursor>,
     /// In each queue, the offset that the member was last led back from, and when.
     led_from: BTreeMap<QueueId, (u64, Duration)>,
+    /// The replica groups to which it has sent a commit.
+    pub committed_at: BTreeSet<usize>,
     /// Whether the member ignores every response that leads it back.
     pub is_deaf: bool,
 }
@@ -153,6 +155,7 @@ impl Member {
             heartbeats: BTreeMap::new(),
             cursors: BTreeMap::new(),
             led_from: BTreeMap::new(),
+            committed_at: BTreeSet::new(),
             is_deaf: false,
         }
     }
@@ -179,6 +182,14 @@ impl Member {
     /// Closes the connection to a master that has ended or was replaced.
     pub fn disconnect(&mut self, broker: usize) {
         self.connections.remove(&broker);
+    }
+
+    /// Keeps a pull consumer that has been led elsewhere from committing its old offset at a master that has forgotten that.
+    /// The master would take the commit for a seek (docs/reference/rare-limits.md).
+    pub fn drop_led_commits(&mut self, broker: usize) {
+        for (_, cursor) in self.cursors.iter_mut().filter(|(queue, _)| queue.broker == broker && self.kind.seeks()) {
+            cursor.commit.take_if(|commit| *commit != cursor.next);
+        }
     }
 
     pub fn is_heartbeat_due(&self, broker: usize) -> bool {
@@ -326,7 +337,9 @@ impl Member {
             return Ok(());
         }
         let commit = requests::commit(&self.group, TOPIC, queue.id, offset);
-        self.call_once(queue.broker, commit).await;
+        if self.call_once(queue.broker, commit).await.is_some() {
+            self.committed_at.insert(queue.broker);
+        }
         Ok(())
     }
 

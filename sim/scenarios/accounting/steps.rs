@@ -377,6 +377,9 @@ impl Model {
 
     async fn recreate_topic(&mut self) -> Verdict {
         self.stage.insist_everywhere(requests::delete_topic(TOPIC)).await?;
+        for broker in self.brokers() {
+            self.groups.iter_mut().for_each(|group| group.member.drop_led_commits(broker));
+        }
         for queue in Vec::from_iter(self.ranges.keys().copied()) {
             self.set_end(queue, 0);
             // The new topic never had this queue, so an application that stores its offsets forgets that one.

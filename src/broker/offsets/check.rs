@@ -148,6 +148,9 @@ pub(super) struct Account {
     /// After a reset to a lower offset: where the group was before. Up to there, a commit counts only for what the group has
     /// been handed again, because a pull consumer goes on committing its old offset until its application gets a message.
     pub replays_to: Option<i64>,
+    /// After a reset to a higher offset: its target. For the same reason, a member's commit below it counts only after a pull
+    /// there.
+    pub skips_to: Option<i64>,
     /// What a client has read without a heartbeat. It counts as handed to the group once a member goes on from there.
     read_aside: Option<ReadAside>,
     /// A saved part has changed since the table last looked.
@@ -200,7 +203,11 @@ impl Account {
     }
 
     fn concerns_pulls(&self) -> bool {
-        self.provisional.is_some() || self.reuse.is_some() || !self.led.is_empty() || self.read_aside.is_some()
+        self.skips_to.is_some()
+            || self.provisional.is_some()
+            || self.reuse.is_some()
+            || !self.led.is_empty()
+            || self.read_aside.is_some()
     }
 
     /// Drops what has ended by itself.
@@ -291,7 +298,8 @@ impl Position {
     /// Call it before a reset to `target`. Returns the highest offset that a member may go on committing, if that would
     /// undo the reset.
     pub(super) fn undone_by(&self, target: i64) -> Option<i64> {
-        let earlier = self.account.as_deref().and_then(|account| account.replays_to);
+        let stale = |account: &Account| account.led.iter().filter(|led| led.is_stale).map(|led| led.from).max();
+        let earlier = self.account.as_deref().and_then(|account| account.replays_to.max(stale(account)));
         self.unhanded_from().max(earlier).filter(|offset| *offset > target)
     }
 
@@ -370,6 +378,11 @@ impl Position {
             // The member may go on committing that offset of another log.
             self.account().lead(visit, from, &Target { offset: target, is_stale: true }, Done::Below(target));
         }
+        if visit.shares_offsets() && (target + 1..=visit.end).contains(&from) {
+            // An earlier master may have handed it that offset.
+            let account = self.account();
+            account.replays_to = account.replays_to.max(Some(from));
+        }
         if visit.reader != Reader::Broadcasting || from == target {
             return Lead::Moved(target);
         }
@@ -384,10 +397,12 @@ impl Position {
         let unhanded = self.unhanded_from();
         let account = self.account();
         account.replays_to.take_if(|to| unhanded >= Some(*to));
-        if visit.shares_offsets() && Some(offset) > unhanded && Some(offset) <= account.replays_to {
-            crate::sometimes!("a commit from before a reset was ignored during the replay");
+        let ends_replay = Some(offset) > unhanded && Some(offset) <= account.replays_to;
+        if visit.shares_offsets() && (ends_replay || Some(offset) < account.skips_to) {
+            crate::sometimes!(ends_replay, "a commit from before a reset was ignored during the replay");
             return Admission::Ignored;
         }
+        account.skips_to = None;
         let led = account.led.iter_mut().find(|led| led.is_stale && led.is_of(visit));
         if let Some(led) = led {
             if led.from == offset {
@@ -566,6 +581,7 @@ impl Position {
             account.read_aside = Some(ReadAside { connection: visit.connection, offsets, last: Some(visit.now) });
             account.is_choosing = false;
         } else if visit.shares_offsets() {
+            account.skips_to.take_if(|to| from < *to);
             self.frontier.raise(from);
             self.frontier.allowed.take_if(|allowed| *allowed == i64::MAX);
             let will_commit = visit.reader != Reader::Pull || around.has_committed;

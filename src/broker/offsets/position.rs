@@ -265,10 +265,13 @@ impl Position {
         let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
         let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
         let replays_to = self.undone_by(target);
+        let was_skipping = self.account.as_deref().is_some_and(|account| account.skips_to.is_some());
+        let skips_to = (was_skipping || self.committed().is_some_and(|offset| offset < target)).then_some(target);
         // A miss ends when the group gets its messages. The reset may be undone before that.
         let mut account = self.take_misses();
-        if replays_to.is_some() {
-            account.get_or_insert_default().replays_to = replays_to;
+        if replays_to.or(skips_to).is_some() {
+            let account = account.get_or_insert_default();
+            (account.replays_to, account.skips_to) = (replays_to, skips_to);
         }
         *self = Position { pulled: Some(target), reset, is_rewound: true, account, ..Position::at(target) };
     }
