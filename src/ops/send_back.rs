@@ -200,7 +200,9 @@ async fn store_copy(
     let copied = copy(node, log, tables, request, record, unit_mode, &mut effects);
     // Save the group and its topics even if building the copy failed, and before the copy is stored under their names.
     tables.apply(effects).await?;
-    let Some(Copied { batch, origin, is_dead_letter }) = copied? else { return Ok(None) };
+    let Some(Copied { mut batch, origin, is_dead_letter }) = copied? else { return Ok(None) };
+    // A group that holds a full disk frees it only by passing its failed messages.
+    batch.makes_room = log.store.holds.blocker().is_some_and(|hold| hold.waiter.group() == Some(request.group));
     pause_point!(node.env, SendBack);
     let stored = log.put_one(Point::SendBack, batch).await;
     if stored.is_ok() {

@@ -148,6 +148,13 @@ impl Tables {
         self.groups().start_of(group, topic).is_some_and(|it| it.readers == Readers::Broadcasting)
     }
 
+    /// Whether a queue is removed, and so out of the group's reach. POP consumers go on reading it.
+    pub(super) fn is_stranded(&self, group: &str, topic: &TopicView, id: i32) -> bool {
+        id >= topic.read_queues()
+            && !self.has_ledger(group, &QueueKey::new(Arc::clone(topic.name()), id))
+            && !self.receives(group, topic.name())
+    }
+
     fn account_queue(&self, store: &Store, group: &str, topic: &TopicView, id: i32, out: &mut Vec<Effect>) -> i64 {
         let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(topic.name(), id)) else { return 0 };
         let key = QueueKey::new(Arc::clone(topic.name()), id);
@@ -156,11 +163,7 @@ impl Tables {
             min += 1;
         }
         let wall = self.node.wall();
-        // POP consumers go on reading a removed queue.
-        let is_stranded = id >= topic.read_queues()
-            && !self.has_ledger(group, &key)
-            && !self.receives(group, topic.name())
-            && !self.node.env.canary(Canary::RemovedQueueUnrecorded);
+        let is_stranded = self.is_stranded(group, topic, id) && !self.node.env.canary(Canary::RemovedQueueUnrecorded);
         let unfinished = self.ledgers.read(|book| {
             let ledger = book.get(group, &key)?;
             let open = ledger.open_offsets().map(|offset| offset as i64).take_while(|offset| *offset < min);

@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Tables;
+use crate::broker::groups::GroupView;
 use crate::broker::lite::is_lite_parent;
 use crate::broker::offsets::is_accounted;
+use crate::broker::topics::TopicView;
 use crate::proto::QueueOffset;
 use crate::proto::message::names;
 use crate::store::Store;
@@ -13,26 +15,43 @@ use crate::store::holds::Unread;
 use crate::store::retention::Waiter;
 
 impl Tables {
-    /// Lists, for each queue with unread messages, the groups that are furthest behind: of those in use, and of the
-    /// abandoned ones. Locks the offsets for one group at a time.
+    /// Lists, for each queue with unread messages, the group in use that is furthest behind, and the furthest of the
+    /// others. Locks the offsets for one group at a time.
     pub(crate) fn unread(&self, store: &Store) -> Vec<Unread> {
         let mut furthest = BTreeMap::<(Arc<str>, u32, bool), Unread>::new();
+        let mut hold = |topic: &str, id: i32, offset: i64, waiter: &Waiter| {
+            let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(topic, id)) else { return };
+            let from = QueueOffset(offset as u64);
+            let key = (Arc::clone(queue.topic()), queue.id(), matches!(waiter, Waiter::Group(_)));
+            if from < queue.stored_end() && furthest.get(&key).is_none_or(|known| from < known.from) {
+                furthest.insert(key, Unread { queue, from, waiter: waiter.clone() });
+            }
+        };
         let mut consumed = BTreeSet::new();
         let groups = Vec::from_iter(self.offsets().groups().filter(|group| is_accounted(group)).cloned());
-        for group in groups {
-            let waiter = self.waiter(&group);
-            let topics = Vec::from_iter(self.offsets().topics_of(&group).cloned());
-            for topic in topics.into_iter().filter(|topic| self.has_positions_in(&group, topic)) {
-                let positions = Vec::from_iter(self.offsets().offsets(&group, &topic));
-                for (id, offset) in positions {
-                    let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(&topic, id)) else { continue };
-                    let from = QueueOffset(offset as u64);
-                    let key = (Arc::clone(&topic), queue.id(), matches!(waiter, Waiter::Group(_)));
-                    if from < queue.stored_end() && furthest.get(&key).is_none_or(|known| from < known.from) {
-                        furthest.insert(key, Unread { queue, from, waiter: waiter.clone() });
+        for view in groups.iter().filter_map(|group| self.group_directory.get(group)) {
+            let group = view.name();
+            let (waiter, missing) = (self.waiter(&view), Waiter::Missing(Arc::clone(group)));
+            let topics = Vec::from_iter(self.offsets().topics_of(group).cloned());
+            for topic in topics.iter().filter_map(|topic| self.topic_directory.get(topic)) {
+                if self.has_positions_in(group, &topic) {
+                    let positions = Vec::from_iter(self.offsets().offsets(group, topic.name()));
+                    for (id, offset) in positions {
+                        let is_stranded = self.is_stranded(group, &topic, id);
+                        hold(topic.name(), id, offset, if is_stranded { &missing } else { &waiter });
                     }
+                    consumed.insert(Arc::clone(topic.name()));
                 }
-                consumed.insert(topic);
+            }
+            let refused = self.offsets().refused_send_backs(group);
+            for (key, offsets) in refused {
+                // One that is deleted stays a miss, and holds nothing.
+                if store
+                    .queue(&key.topic, key.queue_id as u32)
+                    .is_some_and(|it| offsets.end > store.oldest(&it).0 as i64)
+                {
+                    hold(&key.topic, key.queue_id, offsets.start, &missing);
+                }
             }
         }
         let mut unread = Vec::from_iter(furthest.into_values());
@@ -51,28 +70,28 @@ impl Tables {
         self.unread(store).into_iter().filter(is_behind).map(|it| Arc::clone(it.queue.topic())).collect()
     }
 
-    fn waiter(&self, group: &Arc<str>) -> Waiter {
+    fn waiter(&self, view: &GroupView) -> Waiter {
         let reserved_ms = self.node.settings().config.file_reserved_time.saturating_mul(3_600_000);
-        let is_in_use = self.group_directory.get(group).is_some_and(|view| {
-            view.limit().is_paused
-                || view.bounded_idle_ms(self.node.wall(), self.node.now()) < reserved_ms
-                || self.clients().consumers.has_members(group)
-        });
-        if is_in_use { Waiter::Group(Arc::clone(group)) } else { Waiter::Abandoned(Arc::clone(group)) }
+        let group = Arc::clone(view.name());
+        let is_in_use = view.limit().is_paused
+            || view.bounded_idle_ms(self.node.wall(), self.node.now()) < reserved_ms
+            || self.clients().consumers.has_members(&group);
+        if is_in_use { Waiter::Group(group) } else { Waiter::Abandoned(group) }
     }
 
     /// Whether the group's stored offsets in the topic say what it has finished. Those of a broadcasting group stem from a
-    /// reset, and lite topics have positions of their own.
-    fn has_positions_in(&self, group: &str, topic: &str) -> bool {
-        self.topic_directory.get(topic).is_some_and(|view| !is_lite_parent(view.config()))
-            && !self.broadcasts(group, topic)
+    /// reset or from before it broadcast, and lite topics have positions of their own.
+    fn has_positions_in(&self, group: &str, topic: &TopicView) -> bool {
+        !is_lite_parent(topic.config())
+            && !self.broadcasts(group, topic.name())
+            && !self.clients().consumers.only_broadcasts(group)
     }
 
     /// Who waits for the messages of a topic in which no group has a position.
     fn first_reader(&self, topic: &str) -> Option<Waiter> {
         self.topic_directory.get(topic)?;
-        if let Some(view) = names::group_of_retry_topic(topic).and_then(|group| self.group_directory.get(group)) {
-            return Some(self.waiter(view.name()));
+        if let Some(group) = names::group_of_retry_topic(topic) {
+            return self.group_directory.get(group).map(|view| self.waiter(&view));
         }
         let is_own = self.topics().is_system(topic)
             || self.node.statistics.is_system(topic)

@@ -409,6 +409,11 @@ impl ConsumerGroups {
         self.groups.contains_key(group)
     }
 
+    /// Whether the group has members, and all of them broadcast.
+    pub(crate) fn only_broadcasts(&self, group: &str) -> bool {
+        self.groups.get(group).is_some_and(|group| group.members.values().all(|member| member.broadcasts))
+    }
+
     /// The groups with members, by name.
     pub fn names(&self) -> impl Iterator<Item = &Arc<str>> {
         self.groups.keys()

@@ -4,7 +4,7 @@
 //! that it counts as in memory (`accessMessageInMemoryMaxRatio`). A group's first position is the first message stored
 //! after its start, at any master. In a queue that was young at that time, it is 0. A group that has not begun has no
 //! position: it would read all of a queue that is young now, and in other queues its member chooses. For a topic's first
-//! group, every queue is young, and begins with its oldest message in the local log.
+//! group, every queue is young, and begins with its oldest message.
 
 use std::sync::Arc;
 
@@ -293,20 +293,18 @@ impl Starts<'_> {
         {
             return Ok(First::provisional_if(chooses, 0));
         }
-        let local_min = queue.as_ref().map_or(0, |queue| queue.min().0 as i64);
         let is_young = start.with_young && self.was_young(lane, queue, start.log_end).await;
         if is_young && !chooses {
             return Ok(First::at(0));
         }
         let after_start = self.first_after_start(lane, key, start).await?;
-        let offset = if is_young || start.is_from_oldest {
-            offsets::min(log, &key.topic, key.queue_id).0 as i64
-        } else if start.with_young && start.is_topics_first {
-            crate::sometimes!(local_min < after_start, "a topic's first group got the messages of an old queue");
-            local_min.min(after_start)
-        } else {
-            after_start
-        };
+        let is_topics_first = start.with_young && start.is_topics_first;
+        let takes_all = is_young || is_topics_first || start.is_from_oldest;
+        let offset = if takes_all { offsets::min(log, &key.topic, key.queue_id).0 as i64 } else { after_start };
+        crate::sometimes!(
+            is_topics_first && offset < after_start,
+            "a topic's first group got the messages of an old queue"
+        );
         Ok(First { offset, choice: chooses.then_some(after_start) })
     }
 
@@ -361,7 +359,7 @@ impl Starts<'_> {
         }
         let found = tables.offsets().query(group, (topic, queue_id), takes_young, facts);
         let takes_all = || takes_young && facts.topic_exists && self.is_first_group(group, topic);
-        Ok(found.or_else(|| takes_all().then_some(facts.min)))
+        Ok(found.or_else(|| takes_all().then(|| offsets::min(log, topic, queue_id).0 as i64)))
     }
 
     async fn is_young(self, lane: &Lane, key: &QueueKey) -> bool {

@@ -3,7 +3,7 @@
 //! | who waits | its segment may be deleted |
 //! | --- | --- |
 //! | a consumer group | never |
-//! | an abandoned group, or an operator, for an open dead letter or a given-up transaction | once it has expired, and the disk needs the room |
+//! | an abandoned group, or an operator, for a miss, an open dead letter or a given-up transaction | once it has expired, and the disk needs the room |
 //! | the first group of a topic that has none | once it has expired |
 //! | nobody, but the topic's `reserve.time` lasts | never |
 
@@ -20,6 +20,8 @@ pub(crate) enum Waiter {
     Group(Arc<str>),
     /// A group that is not paused, and has had no member for `fileReservedTime`.
     Abandoned(Arc<str>),
+    /// A group that cannot get the messages by itself: their queue is removed, or their send-back was refused.
+    Missing(Arc<str>),
     DeadLetters,
     GivenUpTransactions,
     /// No group has a position in the topic. It may be yet to come, or broadcast.
@@ -39,7 +41,7 @@ pub(crate) struct Hold {
 impl Waiter {
     pub(crate) fn group(&self) -> Option<&str> {
         match self {
-            Waiter::Group(group) | Waiter::Abandoned(group) => Some(group),
+            Waiter::Group(group) | Waiter::Abandoned(group) | Waiter::Missing(group) => Some(group),
             _ => None,
         }
     }
@@ -48,7 +50,9 @@ impl Waiter {
     fn keeps(&self, is_expired: bool, is_needed: bool) -> bool {
         match self {
             Waiter::Group(_) | Waiter::ReserveTime => true,
-            Waiter::Abandoned(_) | Waiter::DeadLetters | Waiter::GivenUpTransactions => !is_expired || !is_needed,
+            Waiter::Abandoned(_) | Waiter::Missing(_) | Waiter::DeadLetters | Waiter::GivenUpTransactions => {
+                !is_expired || !is_needed
+            }
             Waiter::AnyReader => !is_expired,
         }
     }
@@ -83,12 +87,22 @@ impl fmt::Display for Hold {
                  `metaq group reset {group} {topic} --to end`",
                 group = word(group)
             ),
+            Waiter::Missing(group) => write!(
+                out,
+                "retention keeps what group {group} has missed of {topic}; redeliver it while sends work, or drop it with \
+                 `metaq group missed {group} --dismiss`",
+                group = word(group)
+            ),
             Waiter::DeadLetters => write!(
                 out,
                 "retention keeps the open dead letters in {topic}; redrive or discard them while sends work, or drop them \
                  with `metaq topic delete {topic}`"
             ),
-            Waiter::GivenUpTransactions => write!(out, "retention keeps given-up transactions; see `metaq txn list`"),
+            Waiter::GivenUpTransactions => write!(
+                out,
+                "retention keeps given-up transactions; decide those of `metaq txn list` while sends work, or drop them with \
+                 `keepUnreadMessages=false`"
+            ),
             Waiter::AnyReader => write!(
                 out,
                 "retention keeps the messages of {topic} until they expire, since no group commits there; drop them with \

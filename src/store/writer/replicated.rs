@@ -14,7 +14,7 @@ use crate::proto::PhysicalOffset;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::record::{self, BodyCrc, OVERHEAD_V1, Parsed, RecordError, RecordView};
 use crate::proto::message::system::{TIER_TOPIC, is_internal_topic};
-use crate::proto::message::{lite, parse, properties, seal};
+use crate::proto::message::{lite, names, parse, properties, seal};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
 use crate::store::index::HashedRecord;
@@ -143,6 +143,7 @@ impl LogWriter {
         }
         let makes_room = |record: &RecordView<'_>| {
             is_internal_topic(&record.topic())
+                || names::is_dlq_topic(&record.topic())
                 || properties::find(&record.properties(), properties::REAL_TOPIC).is_some()
         };
         match parse(bytes, BodyCrc::Trust) {

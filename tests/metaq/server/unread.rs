@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use metaq::Embedded;
 use metaq::env::Space;
+use metaq::proto::body::{ConsumerData, MessageModel};
+use metaq::proto::remoting::response;
 use tempfile::TempDir;
 
 use crate::store::support::{Faults, failing_world};
-use crate::support::{Tools, eventually};
+use crate::support::{Client, Tools, eventually, heartbeat_of};
 
 /// Each segment has expired once the next one begins, and is due for deletion in every hour.
 const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=100\n\
@@ -47,6 +49,10 @@ impl Scene {
         let ran = self.tools().run_async(line).await;
         assert_eq!(ran.code, Some(0), "{ran:?}");
         ran.out
+    }
+
+    async fn client(&self) -> Client {
+        Client::connect(self.done("cluster list --format {address}").await.trim()).await
     }
 
     fn fill_to(&self, percent: u64) {
@@ -110,4 +116,44 @@ async fn a_dead_letter_outlives_its_time_until_it_is_discarded() {
     scene.assert_kept().await;
     scene.done("dlq discard g --yes").await;
     scene.wait_deleted().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_group_that_holds_a_full_disk_can_send_a_failed_message_back() {
+    let scene = Scene::after(&[&OWED[..], &["group create other", "group pause g"]].concat()).await;
+    let client = scene.client().await;
+    let failed = client.wait_messages("CID_RMQ_SYS_TEST", "T", 0).await.remove(0);
+    scene.fill_to(95);
+    eventually(async || scene.tools().run_async("send Filler more").await.says("what group g has")).await;
+    for retries_max in [16, 0] {
+        assert_eq!(client.send_back("g", &failed, 0, retries_max).await.code, response::SUCCESS);
+    }
+    assert_ne!(client.send_back("other", &failed, 0, 16).await.code, response::SUCCESS);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_queue_is_kept_until_its_miss_is_dismissed() {
+    let lines =
+        ["topic create T -q 2", "group create g", "group reset g T --to begin --yes", "send T unread --queue 1"];
+    let scene = Scene::after(&[&lines[..], &["topic update T -q 1 --force", "group pause g"]].concat()).await;
+    scene.assert_kept().await;
+    scene.done("group missed g --dismiss --yes").await;
+    scene.wait_deleted().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_offsets_hold_nothing_once_their_group_broadcasts_or_is_deleted() {
+    for broadcasts in [true, false] {
+        let scene = Scene::after(&OWED).await;
+        let client = scene.client().await;
+        if broadcasts {
+            let message_model = MessageModel::Broadcasting;
+            client
+                .get(heartbeat_of("c", ConsumerData { group_name: "g".into(), message_model, ..Default::default() }))
+                .await;
+        } else {
+            scene.done("group delete g --keep-offsets --yes").await;
+        }
+        scene.wait_deleted().await;
+    }
 }
