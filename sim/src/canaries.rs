@@ -362,6 +362,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::ClientChoosesDurability, "failover_no_wait", &[scenarios::failover::cut_off::OPERATORS_CHOICE]),
     row(Canary::StaleOffsetCounts, "accounting", &[accounting::NO_SKIP]),
     row(Canary::StartNotAgreed, "failover_starts", &[model::BEGUN]),
+    row(Canary::YoungStartNotSaved, "accounting", &[accounting::NO_SKIP, accounting::ONE_POSITION]),
     row(Canary::ReusedOffsetsTrusted, "accounting", &[accounting::NO_SKIP]),
     row(Canary::ReusedOffsetsTrusted, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OnlyPulledQueuesBegin, "accounting", &[accounting::ONE_POSITION]),

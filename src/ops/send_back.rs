@@ -202,7 +202,7 @@ async fn store_copy(
     tables.apply(effects).await?;
     let Some(Copied { mut batch, origin, is_dead_letter }) = copied? else { return Ok(None) };
     // A group that holds a full disk frees it only by passing its failed messages.
-    batch.makes_room = log.store.holds.blocker().is_some_and(|hold| hold.waiter.group() == Some(request.group));
+    batch.makes_room = log.store.holds.blockers().iter().any(|hold| hold.waiter.group() == Some(request.group));
     pause_point!(node.env, SendBack);
     let stored = log.put_one(Point::SendBack, batch).await;
     if stored.is_ok() {

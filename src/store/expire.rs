@@ -72,12 +72,13 @@ impl Store {
     fn explain_full_disk(&self, refusal: &DiskRefusal, guard: &DiskGuard) -> String {
         let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
         let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
-        let waits = match self.holds.blocker() {
-            Some(hold) => format!("; {hold}"),
-            None if self.waits_for_bucket() => {
+        let waits = match &self.holds.blockers()[..] {
+            [hold] => format!("; {hold}"),
+            [hold, ..] => format!("; {hold}; others hold the same segment, see `metaq cluster health`"),
+            [] if self.waits_for_bucket() => {
                 "; no segment is deleted before the bucket has it, see `metaq tier status`".to_owned()
             }
-            None => String::new(),
+            [] => String::new(),
         };
         format!("{refusal}{or_enough}{waits}")
     }

@@ -18,6 +18,9 @@ use crate::maps::CollectMap;
 use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC, is_internal_topic};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
+/// The most holds on the oldest segment that health names.
+const BLOCKERS_MAX: usize = 8;
+
 /// For each queue of the delay topic, the first message that is not delivered.
 pub(crate) type DelayProgress = BTreeMap<u32, QueueOffset>;
 
@@ -60,7 +63,7 @@ pub(crate) struct Holds {
     copy_below: AtomicU64,
     /// Whether the last attempt failed to copy undelivered messages out of the segments that retention wants to delete.
     moving_fails: AtomicBool,
-    blocker: Mutex<Option<Hold>>,
+    blockers: Mutex<Vec<Hold>>,
     /// A callback that requests new copies of the open half messages that block retention.
     roll_halves: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
@@ -114,8 +117,8 @@ impl Holds {
     }
 
     /// What keeps the oldest segment, while the disk is above `diskMaxUsedSpaceRatio`.
-    pub(crate) fn blocker(&self) -> Option<Hold> {
-        self.blocker.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub(crate) fn blockers(&self) -> Vec<Hold> {
+        self.blockers.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
@@ -142,7 +145,7 @@ impl Store {
         delays.on_flushed(safe);
     }
 
-    /// Returns how many of the oldest segments nobody waits for, and updates [`Holds::blocker`]. It reads one entry of each
+    /// Returns how many of the oldest segments nobody waits for, and updates [`Holds::blockers`]. It reads one entry of each
     /// queue with unread messages, and only if a deletion `is_due` or the disk is tight.
     pub(super) fn unowed_count(
         &self,
@@ -157,9 +160,10 @@ impl Store {
         let expired_by = seen.now.plus(-guard.reserved_ms());
         let kept = |needed| first_kept(&holds, finished, expired_by, needed);
         // A hold that yields at the disk's limit stops no send.
-        let blocker = kept(1).filter(|(index, _)| *index == 0 && is_tight).map(|(_, hold)| hold.clone());
-        crate::sometimes!(blocker.is_some(), "an unread message held the oldest segment of a filling disk");
-        *self.holds.blocker.lock().unwrap_or_else(PoisonError::into_inner) = blocker;
+        let blockers = kept(1).filter(|(index, _)| *index == 0 && is_tight).map(|(_, holds)| holds).unwrap_or_default();
+        crate::sometimes!(!blockers.is_empty(), "an unread message held the oldest segment of a filling disk");
+        *self.holds.blockers.lock().unwrap_or_else(PoisonError::into_inner) =
+            blockers.into_iter().take(BLOCKERS_MAX).cloned().collect();
         Ok(kept(guard.needed(seen)).map_or(finished.len(), |(index, _)| index))
     }
 

@@ -328,8 +328,9 @@ async fn refuse_moves(cluster: &Cluster, topics: BTreeSet<String>, args: &Ordere
     }
     let what = format!("nothing was changed: the keys of {} would move to other queues", named(&used));
     Err(Failure::refused(what).hint(
-        "`--ordered pause` keeps their order, and `--ordered ignore` lets their messages overtake once; if this command \
-         has no such flag, run `metaq topic update` first; with the Helm chart, set the value `movingKeys`",
+        "`--ordered pause` keeps their order and stops sends for a minute or more, and `--ordered ignore` lets their \
+         messages overtake once; `topic update`, `cluster apply` and `broker init` have this flag, and the Helm chart has \
+         the value `movingKeys`",
     ))
 }
 

@@ -25,7 +25,7 @@ pub(super) fn add(report: &mut Report, Backend { node, log, half_messages, .. }:
     report.counter(GIVEN_UP, &[], half_messages.given_up.total.load(Ordering::Relaxed) as f64);
     if node.role.takes_writes() {
         report.gauge(OVERDUE, &[], half_messages.overdue() as f64);
-        let blocker = log.store.holds.blocker();
+        let blocker = log.store.holds.blockers().into_iter().next();
         let group = blocker.as_ref().and_then(|it| it.waiter.group()).unwrap_or_default();
         let topic = blocker.as_ref().map_or("", |it| &it.topic);
         report.gauge(HELD, &[("consumer_group", group), ("topic", topic)], f64::from(blocker.is_some()));

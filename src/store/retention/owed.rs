@@ -58,19 +58,22 @@ impl Waiter {
     }
 }
 
-/// Returns the index of the oldest segment that has to stay, and the hold that keeps it. Segments that were last
-/// written by `expired_by` have expired, and the disk needs the room of the first `needed`.
+/// Returns the index of the oldest segment that has to stay, and the holds that keep it, those of groups first. Segments
+/// that were last written by `expired_by` have expired, and the disk needs the room of the first `needed`.
 pub(crate) fn first_kept<'a>(
     holds: &'a [Hold],
     segments: &[Segment],
     expired_by: Millis,
     needed: usize,
-) -> Option<(usize, &'a Hold)> {
+) -> Option<(usize, Vec<&'a Hold>)> {
     segments.iter().enumerate().find_map(|(index, segment)| {
         // A hold that an earlier segment has outlived stands for the later messages of its queue too.
         let reached = holds.iter().filter(|hold| hold.position.0 < segment.base.0 + segment.len);
-        let keeping = reached.filter(|hold| hold.waiter.keeps(segment.modified <= expired_by, index < needed));
-        keeping.min_by_key(|hold| (hold.waiter.group().is_none(), hold.position)).map(|hold| (index, hold))
+        let mut keeping =
+            Vec::from_iter(reached.filter(|it| it.waiter.keeps(segment.modified <= expired_by, index < needed)));
+        keeping.sort_by_key(|hold| (hold.waiter.group().is_none(), hold.waiter.group(), &*hold.topic));
+        keeping.dedup_by_key(|hold| (&hold.waiter, &hold.topic));
+        (!keeping.is_empty()).then_some((index, keeping))
     })
 }
 

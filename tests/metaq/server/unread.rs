@@ -93,6 +93,16 @@ async fn health_and_a_refused_send_name_the_group_that_holds_the_disk_and_the_wa
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn health_names_all_who_hold_the_oldest_segment() {
+    let other = ["topic create U -q 1", "group create h", "group reset h U --to begin --yes", "send U unread"];
+    let scene = Scene::after(&[&OWED[..], &other, &["group pause g", "group pause h"]].concat()).await;
+    scene.fill_to(95);
+    eventually(async || scene.tools().run_async("send Filler more").await.says("others hold the same segment")).await;
+    let health = scene.tools().run_async("cluster health").await;
+    assert!(health.says("group reset g T") && health.says("group reset h U"), "{health:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_abandoned_group_loses_expired_messages_only_at_the_disks_limit() {
     let scene = Scene::after(&OWED).await;
     scene.fill_to(84);

@@ -76,7 +76,10 @@ class Run:
         """Creates the topics with their old messages, and the groups that need a setting."""
         for topic in self.clients.sends:
             self.metaq("topic", "create", topic, "--queues", str(QUEUES), *TOPIC_OPTIONS[topic])
+        # A topic's first group would get the old messages.
+        self.metaq("group", "create", "earlier")
         for topic in self.clients.sends:
+            self.metaq("group", "reset", "earlier", topic, "--to", "end", "--yes")
             self.clients.start_producers(topic)
             for _ in range(2 * len(KEYS)):
                 self.clients.send(topic, Phase.OLD)

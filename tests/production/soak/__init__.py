@@ -25,6 +25,8 @@ SETTINGS = {
     "metricsExporterType": "PROM",
     # Nothing expires by age within an hour. The load fills 3 % of a disk between two passes, so this leaves it room.
     "diskSpaceCleanForciblyRatio": "70",
+    # Nobody redrives the dead letters.
+    "keepUnreadMessages": "false",
 }
 
 

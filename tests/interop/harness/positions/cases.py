@@ -1,5 +1,6 @@
 """Each case plays its events, and notes what its consumer groups are owed."""
 
+import shutil
 import time
 from collections.abc import Callable
 
@@ -132,6 +133,7 @@ def end_is_when_start_returns(scene: Scene) -> None:
 def _commit_in_one_queue(scene: Scene, groups: list[Group]) -> None:
     scene.create_topic()
     history = scene.send(10 * QUEUES * scene.masters)
+    scene.add_first_group()
     time.sleep(5)
     scene.join(scene.add(*groups))
     scene.owe([], earlier=history)
@@ -188,6 +190,79 @@ def broadcasting_follows_new_topic(scene: Scene) -> None:
     _topic_is_created_again(scene, groups_of("broadcasting", VERSIONS))
 
 
+def restarted_broadcasting_member_gets_new_topic(scene: Scene) -> None:
+    up = scene.start_up()
+    scene.create_topic(queues=1)
+    groups = scene.add(*groups_of("broadcasting"))
+    scene.join(groups)
+    scene.reach(groups)
+    scene.deliver(groups, scene.send(20))
+    time.sleep(COMMIT_SECONDS)
+    scene.create_topic_again(queues=1)
+    scene.deliver(groups, scene.send(5))
+    scene.leave(groups)
+    scene.owe(scene.send(60))
+    up.stop()
+    up.start()
+    scene.join(groups)
+
+
+def restored_copy_lacks_running_groups(scene: Scene) -> None:
+    up = scene.start_up(old_log=True)
+    scene.create_topic()
+    scene.send(QUEUES)
+    scene.add_first_group()
+    up.kill()
+    copy = shutil.copytree(up.store, scene.directory / "copy")
+    up.start()
+    groups = scene.add(*groups_of("push pull"), Group(GRPC, "push"))
+    scene.join(groups)
+    scene.reach(groups)
+    scene.deliver(groups, scene.send(5 * QUEUES))
+    up.lose_volume()
+    shutil.move(copy, up.store)
+    up.start()
+    scene.owe(scene.send(30 * QUEUES))
+
+
+def reset_of_paused_group_holds(scene: Scene) -> None:
+    scene.start_up()
+    scene.create_topic()
+    groups = scene.add(*groups_of("push pull"))
+    scene.join(groups)
+    scene.reach(groups)
+    sent = scene.send(10 * QUEUES)
+    scene.deliver(groups, sent)
+    time.sleep(COMMIT_SECONDS)
+    for group in groups:
+        scene.cli.run("group", "pause", group.name)
+        scene.cli.run("group", "reset", group.name, TOPIC, "--to", "begin", "--yes")
+    time.sleep(ROUND_SECONDS)
+    scene.leave(groups)
+    for group in groups:
+        group.members.clear()
+    scene.join(groups)
+    for group in groups:
+        scene.cli.run("group", "resume", group.name)
+    scene.owe(sent)
+
+
+def _first_group(scene: Scene, client: str) -> None:
+    scene.start_up(old_log=True)
+    scene.create_topic()
+    history = scene.send(10 * QUEUES)
+    scene.join(scene.add(Group(client, "push")))
+    scene.owe(history)
+
+
+def first_remoting_group_gets_old_messages(scene: Scene) -> None:
+    _first_group(scene, NEW)
+
+
+def first_grpc_group_gets_old_messages(scene: Scene) -> None:
+    _first_group(scene, GRPC)
+
+
 def upgrade_keeps_progress_and_starts(scene: Scene) -> None:
     """Three nodes restart one at a time, the master last."""
     trio = Trio(scene.old_binary, scene.directory, {**OLD_LOG, **SMALL_INDEX})
@@ -195,6 +270,7 @@ def upgrade_keeps_progress_and_starts(scene: Scene) -> None:
     scene.connect(trio.peers)
     trio.create_topic(TOPIC)
     history = scene.send(10 * QUEUES)
+    scene.add_first_group()
     time.sleep(2 * ROUND_SECONDS)
 
     running = scene.add(*groups_of("push pull own-offsets"), *groups_of("broadcasting", (NEW, OLDEST)))
@@ -241,8 +317,13 @@ ALL: list[Case] = [
     uncommitted_queues_survive_restart,
     own_offsets_follow_new_topic,
     broadcasting_follows_new_topic,
+    restarted_broadcasting_member_gets_new_topic,
+    restored_copy_lacks_running_groups,
+    reset_of_paused_group_holds,
     reused_offsets_are_delivered,
     partly_reused_offsets_are_delivered,
     empty_volume_with_fewer_messages,
     empty_volume_with_more_messages,
+    first_remoting_group_gets_old_messages,
+    first_grpc_group_gets_old_messages,
 ]

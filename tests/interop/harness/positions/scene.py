@@ -103,6 +103,11 @@ class Scene:
         self.cli.run("topic", "delete", TOPIC, "--yes")
         self.create_topic(queues)
 
+    def add_first_group(self) -> None:
+        """A topic's first group would get all earlier messages."""
+        self.cli.run("group", "create", "earlier")
+        self.cli.run("group", "reset", "earlier", TOPIC, "--to", "end", "--yes")
+
     def add(self, *groups: Group) -> list[Group]:
         """A group without a start is created by its consumer."""
         for group in groups:
@@ -118,7 +123,10 @@ class Scene:
 
         def join(group: Group) -> None:
             op, arguments = KINDS[group.kind]
-            group.members.append(self._start(group.client, op, group=group.name, topic=TOPIC, filter="*", **arguments))
+            # A broadcasting member finds its file of offsets by its instance name.
+            name = group.name if group.kind == "broadcasting" else ""
+            member = self._start(group.client, op, name, group=group.name, topic=TOPIC, filter="*", **arguments)
+            group.members.append(member)
 
         side_by_side(*(lambda group=group: join(group) for group in groups))
 
@@ -126,10 +134,10 @@ class Scene:
         time.sleep(COMMIT_SECONDS)
         self._close([group.members[-1] for group in groups])
 
-    def _start(self, client: str, op: str, **arguments: object) -> Client:
+    def _start(self, client: str, op: str, name: str = "", **arguments: object) -> Client:
         endpoint = self._grpc if client == GRPC else self._nameservers
         # As with the default instance name, no two clients have the same id.
-        instance = f"{self.directory.name}-{next(self._numbers)}"
+        instance = f"{self.directory.name}-{name or next(self._numbers)}"
         started = self.agents[client].start(op, endpoint=endpoint, instance=instance, **arguments)
         self._running.append(started)
         return started

@@ -39,25 +39,33 @@ pub async fn change_topic(c: &mut Client) -> Taken {
     let topic = c.topic;
     let name = topic.name;
     let queues = c.dice.between(1, QUEUES.into()) as u32;
-    let puts = topics::puts(topic, queues, READ | WRITE);
-    match c.dice.below(3) {
-        0 => c.command(puts, "topic create", &format!("{name} -q {queues} --replace")).await.map(drop),
-        1 => {
-            let words = format!("{name} -q {queues} --perm rw --force");
-            c.command(puts.needs_topic(topic), "topic update", &words).await.map(drop)
+    let puts = || topics::puts(topic, queues, READ | WRITE);
+    let update = format!("{name} -q {queues} --perm rw --force");
+    let changed = match c.dice.below(3) {
+        0 => c.command(puts(), "topic create", &format!("{name} -q {queues} --replace")).await.map(drop),
+        1 => c.command(puts().needs_topic(topic), "topic update", &update).await.map(drop),
+        _ => apply_topic(c).await,
+    };
+    match changed {
+        // A group consumes the topic in order.
+        Err(Stop::Failed { what, .. }) if what.contains("would move to other queues") => {
+            c.command(puts().needs_topic(topic), "topic update", &format!("{update} --ordered ignore")).await.map(drop)
         }
-        _ => {
-            // `cluster apply` never removes queues, so request the maximum number.
-            let text = format!(r#"{{"topics":[{{"name":"{name}","queues":{QUEUES},"perm":"rw"}}]}}"#);
-            let (call, changes) = c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?;
-            // If the command found nothing to change, it saved nothing either. The topic may have these values only
-            // from an earlier failed request, and still lose them, so the outcome counts as unknown.
-            if rows(&changes).next().is_none() {
-                c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
-            }
-            Ok(())
-        }
+        changed => changed,
     }
+}
+
+/// `cluster apply` never removes queues, so this requests the maximum number.
+async fn apply_topic(c: &mut Client) -> Taken {
+    let topic = c.topic;
+    let text = format!(r#"{{"topics":[{{"name":"{}","queues":{QUEUES},"perm":"rw"}}]}}"#, topic.name);
+    let (call, changes) = c.command(topics::puts(topic, QUEUES, READ | WRITE), "cluster apply", &text).await?;
+    // If the command found nothing to change, it saved nothing either. The topic may have these values only from an
+    // earlier failed request, and still lose them, so the outcome counts as unknown.
+    if rows(&changes).next().is_none() {
+        c.model(|model| model.calls[call.id].outcome = Outcome::Unknown);
+    }
+    Ok(())
 }
 
 /// Runs `metaq topic delete`, which deletes the topic at every broker that the NameServers know.

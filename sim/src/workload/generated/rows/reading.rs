@@ -75,7 +75,9 @@ pub async fn pull_with(
         model.saw_pull(&call, topic, &pulled)?;
         model.saw_end(&call, topic, pull.queue, number(&answer, "maxOffset") as u64)
     })?;
-    let goes_on = [response::SUCCESS, response::PULL_RETRY_IMMEDIATELY].contains(&answer.code);
+    // After a crash, a group's first pull is led back to where the master took over.
+    let is_led_back = next < pull.from && pull.from <= number(&answer, "maxOffset") as u64;
+    let goes_on = is_led_back || [response::SUCCESS, response::PULL_RETRY_IMMEDIATELY].contains(&answer.code);
     Ok((call, found.into_iter().map(|(number, _)| number).collect(), goes_on.then_some(next)))
 }
 
