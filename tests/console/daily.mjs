@@ -111,14 +111,14 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     await tab.submit({ [label]: `topics:\n- ${JSON.stringify(hostile("key"))}: 1` }, "Preview");
     await tab.sees(hostile("key"), "line 2");
     await tab.click("Close");
-    await tab.submit({ [label]: `${file.replace("queues: 2", "queues: 3")}users: [{name: ${JSON.stringify(user)}}]` }, "Preview");
-    await tab.rows("topic Orders", "queues", "2", "3").first().waitFor();
+    await tab.submit({ [label]: `${file.replace("168", "200")}users: [{name: ${JSON.stringify(user)}}]` }, "Preview");
+    await tab.rows("topic Orders", "reserve.time", "168", "200").first().waitFor();
     await tab.rows(user).waitFor();
     await tab.click("Apply");
     await tab.sees("done: create 1 user, update 1 topic");
     await tab.open("/topics/Orders");
-    await tab.hasTile("Queues", "3");
-    await tab.sees(/^FIFO$/, "reserve.time=168");
+    await tab.hasTile("Queues", "2");
+    await tab.sees(/^FIFO$/, "reserve.time=200");
   }, { refused: /^400 POST .*definition$/ });
 
   test("a body in GBK is read as text", async (tab) => {

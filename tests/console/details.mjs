@@ -25,7 +25,7 @@ describe("details", () => {
 
   test("a setting is found by its meaning, and shows its unit, default and effect", async (tab) => {
     await tab.open("/settings");
-    await tab.rows("transactionCheckMax", "Back-checks of one transaction", "915at once").waitFor();
+    await tab.rows("transactionCheckMax", "Back-checks of one transaction", "92147483647at once").waitFor();
     await tab.look("settings");
     await tab.field("Search settings").fill("retention");
     await tab.rows("fileReservedTime", "72 h", "at once").waitFor();

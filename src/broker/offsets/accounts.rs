@@ -93,8 +93,9 @@ impl OffsetTable {
         let Some(position) = queues.get(&queue_id) else { return around };
         if position.provisional().is_some_and(|provisional| !provisional.is_pulled) {
             around.has_committed = queues.values().any(Position::is_firm);
-            around.has_pulled =
-                around.has_committed || queues.values().any(|it| it.provisional().is_some_and(|it| it.is_pulled));
+            around.has_pulled = self.latest_start(visit.wall).is_some()
+                || around.has_committed
+                || queues.values().any(|it| it.provisional().is_some_and(|it| it.is_pulled));
         }
         let reuse = position.account.as_ref().and_then(|account| account.reuse.as_ref());
         let is_doubtful = |reuse: &Reuse| {

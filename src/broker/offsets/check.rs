@@ -102,7 +102,7 @@ pub(crate) enum Admission {
 pub(super) struct Surroundings {
     /// This master has told the connection this very offset, as the queue's end or for a time.
     pub is_told: bool,
-    /// The group has pulled a queue of the topic.
+    /// The group has pulled a queue of the topic, or may have in a part of the log that is lost.
     pub has_pulled: bool,
     /// The group has a position in the topic that is not provisional.
     pub has_committed: bool,

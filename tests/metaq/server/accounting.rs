@@ -181,6 +181,7 @@ async fn a_broadcasting_member_that_has_followed_is_led_back_until_it_has_passed
 async fn after_a_restore_a_group_that_the_copy_lacks_gets_all_new_messages() {
     let broker = Broker::start(OLD_LOG).await;
     let client = broker.client().await;
+    client.get(create_topic("Orders", 2, "")).await;
     send(&client, 0, 5).await;
     client.add_first_group("Orders").await;
     let copy = tempfile::tempdir().unwrap();
@@ -188,8 +189,10 @@ async fn after_a_restore_a_group_that_the_copy_lacks_gets_all_new_messages() {
     let broker = cut_power(broker, copy.path()).await;
     let client = broker.client().await;
     send(&client, 0, 20).await;
+    send(&client, 1, 20).await;
 
     assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_RETRY_IMMEDIATELY, 10));
+    assert_eq!(outcome(&client, lite_pull(1, 5)).await, (response::PULL_OFFSET_MOVED, 0));
     assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_OFFSET_MOVED, 5));
     assert_eq!(outcome(&client, lite_pull(0, 5)).await, (response::SUCCESS, 25));
     let receive = Command::request(request::POP_MESSAGE).with("consumerGroup", "receiver").with("topic", "Orders");
