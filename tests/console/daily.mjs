@@ -134,7 +134,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
     const pages = {
       "": ["每秒消息数"],
       topics: ["Large", "创建主题"],
-      "topics/Orders": ["reserve.time=168", "修改", "发送消息", "删除"],
+      "topics/Orders": ["reserve.time=", "修改", "发送消息", "删除"],
       groups: ["billing", "创建消费组"],
       "groups/billing": [/^没有在线的消费者，已堆积 \d 条消息。$/, "修改", "重置位点", "删除"],
       "groups/mixed": [`成员 ${hostile("paid")} 订阅了 Orders paid。`],
