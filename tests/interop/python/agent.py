@@ -22,6 +22,7 @@ PULL_MESSAGES = 32
 
 # A client that the garbage collector takes is shut down, so none is removed.
 closers: dict[str, Callable[[], None]] = {}
+releases: dict[str, threading.Event] = {}
 output = threading.Lock()
 
 
@@ -43,6 +44,7 @@ def connect(consumer: PushConsumer | PullConsumer, request: Json) -> None:
 def push(request: Json) -> None:
     orderly, broadcast = request.get("orderly", False), request.get("broadcast", False)
     seen: set[str] = set()  # an orderly consumer does not count its attempts
+    released = releases[request["client"]] = threading.Event()
 
     def listen(_consumer: object, handle: object) -> int:
         body = RecvMessage(handle).body.decode()
@@ -52,6 +54,8 @@ def push(request: Json) -> None:
         failed = (fails_once or fails_always) and not broadcast
         seen.add(body)
         tell(request, body, failed)
+        if "hangs" in request and body.startswith(request["hangs"]):
+            released.wait()
         return int((_CConsumeStatus.RECONSUME_LATER if failed else _CConsumeStatus.CONSUME_SUCCESS).value)
 
     model = MessageModel.BROADCASTING if broadcast else MessageModel.CLUSTERING
@@ -99,6 +103,7 @@ def pull(request: Json) -> None:
 OPERATIONS: dict[str, Callable[[Json], None]] = {
     "push": push,
     "lite": pull,
+    "release": lambda request: releases[request["client"]].set(),
     "close": lambda request: closers[request["client"]](),
 }
 

@@ -49,8 +49,8 @@ function refuses(client, view) {
 
 /** @param {Record<string, any>} request */
 function options(request) {
-  const { client, endpoint, user, secret, topic, group, filter = "*", sql, held, defaults } = request;
-  const released = held && new Promise((resolve) => releases.set(client, resolve));
+  const { client, endpoint, user, secret, topic, group, filter = "*", sql, held, hangs, defaults } = request;
+  const released = new Promise((resolve) => releases.set(client, resolve));
   return {
     endpoints: endpoint,
     namespace: "",
@@ -65,7 +65,7 @@ function options(request) {
     messageListener: {
       async consume(view) {
         const refused = refuses(client, view);
-        await released;
+        if (held || (hangs !== undefined && view.body.toString().startsWith(hangs))) await released;
         return refused ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
       },
     },

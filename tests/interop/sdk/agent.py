@@ -49,9 +49,11 @@ def letter(message: rocketmq.Message) -> Json:
 
 
 class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
-    def __init__(self, client: str, pause_ms: int):
-        self.client = client
-        self.pause_ms = pause_ms
+    def __init__(self, request: Json):
+        self.client = request["client"]
+        self.pause_ms = request.get("pauseMs", 0)
+        # The beginning of the bodies at which the listener waits for its release.
+        self.hangs = "" if request.get("held") else request.get("hangs")
         self.seen: set[str] = set()  # the SDK does not count the attempts at a FIFO message
 
     def refuses(self, message: rocketmq.Message) -> bool:
@@ -63,7 +65,7 @@ class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
 
     def consume(self, message: rocketmq.Message) -> rocketmq.ConsumeResult:
         refused = self.refuses(message)
-        if self.client in releases:
+        if self.hangs is not None and message.body.decode().startswith(self.hangs):
             releases[self.client].wait()
         time.sleep(self.pause_ms / 1000)
         return rocketmq.ConsumeResult.FAILURE if refused else rocketmq.ConsumeResult.SUCCESS
@@ -78,9 +80,8 @@ def start(request: Json) -> None:
     defaults, tls = request.get("defaults"), request.get("tls", False)
     timeout = {} if defaults else {"request_timeout": request["seconds"]}
     config = rocketmq.ClientConfiguration(request["endpoint"], credentials, **timeout)
-    callbacks = Callbacks(request["client"], request.get("pauseMs", 0))
-    if request.get("held"):
-        releases[request["client"]] = threading.Event()
+    callbacks = Callbacks(request)
+    releases[request["client"]] = threading.Event()
     threads = {} if defaults else {"consumption_thread_count": 4}
     if "threads" in request:
         threads = {"consumption_thread_count": request["threads"]}

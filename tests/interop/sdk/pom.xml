@@ -133,6 +133,7 @@
         <configuration>
           <includes>
             <include>interop/Agent.java</include>
+            <include>interop/PullLoop.java</include>
             <include>interop/RemotingAgent.java</include>
             <include>interop/${further.agent}.java</include>
           </includes>

@@ -23,7 +23,7 @@ import (
 type request struct {
 	ID, PollSeconds         int
 	Op, Client              string
-	Instance                string
+	Instance, Hangs         string
 	Retries                 *int32
 	Endpoint, User, Secret  string
 	Topic, Group, Filter    string
@@ -36,8 +36,9 @@ type object = map[string]any
 const failureTime = 100 * time.Millisecond
 
 var (
-	closers sync.Map // by the client's name
-	output  sync.Mutex
+	closers  sync.Map // by the client's name
+	releases sync.Map // likewise
+	output   sync.Mutex
 )
 
 func main() {
@@ -74,11 +75,20 @@ func (r request) perform() error {
 		return r.push()
 	case "lite":
 		return r.pull()
+	case "release":
+		close(r.release())
+		return nil
 	case "close":
 		closer, _ := closers.LoadAndDelete(r.Client)
 		return closer.(func() error)()
 	}
 	return errors.New("no such operation: " + r.Op)
+}
+
+// The channel is closed when the harness releases the request's client.
+func (r request) release() chan struct{} {
+	released, _ := releases.LoadOrStore(r.Client, make(chan struct{}))
+	return released.(chan struct{})
 }
 
 func (r request) options() []consumer.Option {
@@ -116,6 +126,9 @@ func (r request) consume(batch []*primitive.MessageExt) consumer.ConsumeResult {
 	for _, message := range batch {
 		told := object{"topic": message.Topic, "body": string(message.Body), "attempt": message.ReconsumeTimes + 1, "failed": failed}
 		say(object{"client": r.Client, "message": told})
+		if r.Hangs != "" && strings.HasPrefix(string(message.Body), r.Hangs) {
+			<-r.release()
+		}
 	}
 	if !failed {
 		return consumer.ConsumeSuccess

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from ..failover.trio import Trio
 from ..process import wait_until
+from . import unfinished
 from .scene import COMMIT_SECONDS, DELIVERY_SECONDS, GRPC, NEW, OLDEST, QUEUES, TOPIC, VERSIONS, Group, Scene, groups_of
 from .servers import OLD_LOG, SMALL_INDEX, Up
 
@@ -318,6 +319,13 @@ ALL: list[Case] = [
     own_offsets_follow_new_topic,
     broadcasting_follows_new_topic,
     restarted_broadcasting_member_gets_new_topic,
+    unfinished.retention_keeps_fetched_messages,
+    unfinished.deleted_fetched_messages_are_listed,
+    unfinished.fetched_messages_of_removed_queue_are_listed,
+    unfinished.crash_before_first_commit_loses_nothing,
+    unfinished.first_commit_skips_no_other_queue,
+    unfinished.first_commit_after_restart_skips_no_other_queue,
+    unfinished.undecided_transaction_is_never_given_up,
     restored_copy_lacks_running_groups,
     reset_of_paused_group_holds,
     reused_offsets_are_delivered,

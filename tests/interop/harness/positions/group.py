@@ -10,7 +10,7 @@ from ..report import Report
 from ..sdk.agent import Agent
 from ..sdk.scene import name_of, side_by_side
 from .cases import ALL, Case, stopped_group_keeps_new_topic_beyond_a_day
-from .scene import GRPC, VERSIONS, Scene
+from .scene import AGENTS, Scene
 from .servers import FAKETIME
 
 NAME = "positions"
@@ -32,6 +32,5 @@ def run(report: Report, binary: Path, old_binary: Path, directory: Path, cases: 
                     report.run("metaq", NAME, f"{name}-{group.name}", partial(scene.judge, group))
 
     with ExitStack() as stack:
-        names = {GRPC: "java", **{version: f"remoting-{version}" for version in VERSIONS}}
-        agents = {client: stack.enter_context(Agent(name, directory, defaults=True)) for client, name in names.items()}
+        agents = {client: stack.enter_context(Agent(name, directory, defaults=True)) for client, name in AGENTS.items()}
         side_by_side(*(partial(play, case) for case in cases))

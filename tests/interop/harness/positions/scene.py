@@ -3,10 +3,11 @@
 import itertools
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from ..process import wait_until
 from ..sdk.agent import Agent, Client, Failed
@@ -17,7 +18,11 @@ from .servers import Up
 TOPIC = "Orders"
 QUEUES = 4
 NEW, OLD, OLDEST = VERSIONS = ("5.3.3", "4.9.8", "4.9.4")
+LATEST = "5.5.1"
 GRPC = "grpc"
+AGENTS = {GRPC: "java", **{version: f"remoting-{version}" for version in (LATEST, *VERSIONS)}}
+# A member of `Scene.doomed` hangs at a body that begins so.
+HUNG = "hung"
 # A Java client asks for routes every 30 s, rebalances every 20 s, and gives a lost pull up after 30 s.
 DELIVERY_SECONDS = 120
 # Two rounds of the Java client's commits.
@@ -31,7 +36,17 @@ KINDS: dict[str, tuple[str, dict[str, bool]]] = {
     "pull": ("lite", {}),
     "assign": ("lite", {"allQueues": True}),
     "own-offsets": ("lite", {"allQueues": True, "ownOffsets": True}),
+    "classic": ("classic", {}),
 }
+
+
+class Miss(NamedTuple):
+    """A row of `metaq group missed`."""
+
+    cause: str
+    queue: int
+    offsets: range
+    messages: int
 
 
 @dataclass
@@ -46,6 +61,7 @@ class Group:
     # Messages from before its start, which it must not get.
     earlier: list[str] = field(default_factory=list)
     repeats_max: int | None = None
+    missed: list[Miss] = field(default_factory=list)
     members: list[Client] = field(default_factory=list)
 
     @property
@@ -81,8 +97,10 @@ class Scene:
 
     # Servers, topics and groups
 
-    def start_up(self, old_log: bool = False, masters: int = 1, hours_behind: int = 0) -> Up:
-        up = Up(self.binary, self.directory, old_log, masters)
+    def start_up(
+        self, old_log: bool = False, masters: int = 1, hours_behind: int = 0, more: Mapping[str, object] = frozendict()
+    ) -> Up:
+        up = Up(self.binary, self.directory, old_log, masters, more)
         up.hours_behind = hours_behind
         self.stack.callback(up.kill)
         up.start()
@@ -94,7 +112,7 @@ class Scene:
         self._nameservers = nameservers
         self.cli = Cli(self.binary, nameservers)
         self.stack.callback(lambda: self._close(list(self._running)))
-        self._producer = self._start(NEW, "producer")
+        self._producer = self.start(NEW, "producer")
 
     def create_topic(self, queues: int = QUEUES) -> None:
         self.cli.run("topic", "create", TOPIC, "--queues", str(queues))
@@ -125,16 +143,29 @@ class Scene:
             op, arguments = KINDS[group.kind]
             # A broadcasting member finds its file of offsets by its instance name.
             name = group.name if group.kind == "broadcasting" else ""
-            member = self._start(group.client, op, name, group=group.name, topic=TOPIC, filter="*", **arguments)
+            member = self.start(group.client, op, name, group=group.name, topic=TOPIC, filter="*", **arguments)
             group.members.append(member)
 
         side_by_side(*(lambda group=group: join(group) for group in groups))
+
+    @contextmanager
+    def doomed(self, groups: Sequence[Group]) -> Iterator[None]:
+        """Members that hang at a HUNG body, and whose processes are then killed. What they got does not count."""
+        with ExitStack() as processes:
+            for group in groups:
+                agent = processes.enter_context(Agent(AGENTS[group.client], self.directory / group.name, defaults=True))
+                op, arguments = KINDS[group.kind]
+                subscription = {"group": group.name, "topic": TOPIC, "filter": "*", "hangs": HUNG}
+                group.members.append(agent.start(op, endpoint=self._nameservers, **subscription, **arguments))
+            yield
+        for group in groups:
+            group.members.clear()
 
     def leave(self, groups: Sequence[Group]) -> None:
         time.sleep(COMMIT_SECONDS)
         self._close([group.members[-1] for group in groups])
 
-    def _start(self, client: str, op: str, name: str = "", **arguments: object) -> Client:
+    def start(self, client: str, op: str, name: str = "", **arguments: object) -> Client:
         endpoint = self._grpc if client == GRPC else self._nameservers
         # As with the default instance name, no two clients have the same id.
         instance = f"{self.directory.name}-{name or next(self._numbers)}"
@@ -161,8 +192,8 @@ class Scene:
         wait_until(enough, DELIVERY_SECONDS, f"{count} acknowledgements")
         return sent
 
-    def send_to(self, queue: str, count: int = 1) -> list[str]:
-        sent = [f"m{next(self._numbers)}" for _ in range(count)]
+    def send_to(self, queue: str, count: int = 1, prefix: str = "m") -> list[str]:
+        sent = [f"{prefix}{next(self._numbers)}" for _ in range(count)]
         self.cli.run("send", TOPIC, *sent, "--queue", queue)
         return sent
 
@@ -228,4 +259,8 @@ class Scene:
         expect(not early, f"it got {len(early)} of {len(group.earlier)} messages from before its start")
         repeats = len(got) - len(set(got))
         expect(group.repeats_max is None or repeats <= group.repeats_max, f"{repeats} deliveries were repeats")
-        expect_equal(self.cli.rows("group", "missed", group.name), [], "the rows of `group missed`")
+        expect_equal(self.misses(group), group.missed, "the rows of `group missed`")
+
+    def misses(self, group: Group) -> list[Miss]:
+        rows = self.cli.rows("group", "missed", group.name)
+        return [Miss(row["cause"], row["queue"], range(row["from"], row["to"]), row["count"]) for row in rows]

@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import struct
+from collections.abc import Mapping
 from pathlib import Path
 
 from .. import remoting
@@ -24,12 +25,12 @@ RECORD = struct.Struct(">i52xq")
 class Up(MetaqUp):
     """One process with small files and ASYNC_FLUSH, and with one or several masters."""
 
-    def __init__(self, binary: Path, directory: Path, old_log: bool, masters: int) -> None:
+    def __init__(self, binary: Path, directory: Path, old_log: bool, masters: int, more: Mapping[str, object]) -> None:
         port = free_port(below=2, above=1, times=masters, step=PORTS_BETWEEN_GROUPS)
         self.masters = [f"127.0.0.1:{port + n * PORTS_BETWEEN_GROUPS}" for n in range(masters)]
         self.grpc = f"127.0.0.1:{free_port()}"
         self.hours_behind = 0  # of its wall clock, from its next start on
-        settings = {**SMALL_FILES, **SMALL_INDEX, **UNSYNCED, **(OLD_LOG if old_log else {})}
+        settings = {**SMALL_FILES, **SMALL_INDEX, **UNSYNCED, **(OLD_LOG if old_log else {}), **more}
         super().__init__(binary, directory, f"127.0.0.1:{free_port()}", self.masters[0], settings)
 
     def argv(self) -> list[str]:

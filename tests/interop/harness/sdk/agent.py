@@ -16,7 +16,8 @@ These arguments make a push consumer that is in trouble:
 
 | argument | clients | effect |
 | `pauseMs` | Java, remoting, Python | The listener takes so long for each message. |
-| `fails`, `hangs` | Java, remoting | It fails, or never returns, at a body that begins with this text. |
+| `fails` | Java, remoting | It fails at a body that begins with this text. |
+| `hangs` | all | It reports such a body, and waits for `release`. So do the `lite` consumers, except that of `cpp`. |
 | `threads` | remoting, Python | The number of listener threads. |
 | `retries`, `broadcast`, `instance` | remoting | `maxReconsumeTimes`, the message model, and the instance name. |
 | `queues` | remoting | It takes only so many of its queues. |
@@ -30,7 +31,8 @@ is python/agent.py. With `assigned`, the remoting agent lets the broker choose b
 
 An agent such as `remoting-4.9.8` is the remoting agent with that version of the client. In each, a push consumer with
 `fromFirst` has `CONSUME_FROM_FIRST_OFFSET`. A `lite` one with `allQueues` calls `assign` in place of `subscribe`, and
-one with `ownOffsets` never commits.
+one with `ownOffsets` never commits. `classic` starts a `DefaultMQPullConsumer`. A producer with `held` sends only
+transactions, and responds UNKNOW to their back-checks until its `release`.
 
 For lite topics, Java and Python also start a `litePush` or `liteSimple` consumer. Java's tell their `names`. The agent
 `lite-remoting` is the remoting agent with a newer client, whose producers also `pull` one lite topic. Node starts
@@ -115,28 +117,40 @@ class Agent:
         self.home = directory / name
         self.home.mkdir(parents=True, exist_ok=True)
         argv, env = command(name, self.home, defaults)
+        self._argv = [*prefix, *argv]
+        self._environment = {**os.environ, "HOME": str(self.home), **env, **(environment or {})}
         self._numbers = itertools.count()
         self._waiting: dict[int, Future] = {}
         self._told: dict[str, list[Message]] = {}
         self._lock = threading.Lock()
-        with open(self.home / "agent.log", "w") as log:
+        self.launch()
+
+    def launch(self) -> None:
+        """Starts the process, also anew after `kill`."""
+        with open(self.home / "agent.log", "a") as log:
             self._process = subprocess.Popen(
-                [*prefix, *argv],
+                self._argv,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
                 encoding="utf-8",
                 cwd=self.home,
-                env={**os.environ, "HOME": str(self.home), **env, **(environment or {})},
+                env=self._environment,
             )
-        threading.Thread(target=self._read, daemon=True).start()
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
+
+    def kill(self) -> None:
+        """As in a crash, its clients neither commit nor leave their groups. Their open calls fail."""
+        self._process.kill()
+        self._process.wait()
+        self._reader.join(DEADLINE_SECONDS)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._process.kill()
-        self._process.wait()
+        self.kill()
 
     def start(self, kind: str, **arguments: object) -> Client:
         name = f"client-{next(self._numbers)}"
@@ -154,7 +168,7 @@ class Agent:
 
     def _read(self) -> None:
         for line in self._process.stdout:
-            if not line.startswith('{"'):  # the library's own output
+            if not line.startswith('{"') or not line.endswith("\n"):  # the library's own output, or cut off by a kill
                 continue
             said = json.loads(line)
             if "client" in said:
@@ -163,8 +177,8 @@ class Agent:
                 self._waiting.pop(said["id"]).set_exception(Failed(said["error"]))
             else:
                 self._waiting.pop(said["id"]).set_result(said.get("result"))
-        for answer in list(self._waiting.values()):
-            answer.set_exception(RuntimeError(f"the agent ended; see {self.home / 'agent.log'}"))
+        for number in list(self._waiting):
+            self._waiting.pop(number).set_exception(RuntimeError(f"the agent ended; see {self.home / 'agent.log'}"))
 
 
 class Client:

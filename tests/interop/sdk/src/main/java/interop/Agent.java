@@ -9,6 +9,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.zip.CRC32;
@@ -17,6 +20,7 @@ import java.util.zip.CRC32;
 abstract class Agent {
     private static final Gson JSON = new Gson();
     private static final PrintStream OUT = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+    private static final Map<String, CompletableFuture<Void>> RELEASES = new ConcurrentHashMap<>();
 
     static final class Request {
         long id;
@@ -88,6 +92,11 @@ abstract class Agent {
 
     abstract Object perform(Request request) throws Exception;
 
+    /** Completes when the harness releases the request's client. */
+    static CompletableFuture<Void> release(Request request) {
+        return RELEASES.computeIfAbsent(request.client, _ -> new CompletableFuture<>());
+    }
+
     /** Reports a message to the client that {@code start} has made. */
     static void tell(Request start, Letter message) {
         Object told = message;
@@ -106,16 +115,23 @@ abstract class Agent {
         return work(start, message) && !message.failed;
     }
 
+    /** Reports a message that a pull consumer's application has got, and works on it. It cannot hand the message back. */
+    static void take(Request start, Letter message) {
+        tell(start, message);
+        work(start, message);
+    }
+
     /** Takes as long over a message as the listener of {@code start} should. Returns whether it succeeds. */
     private static boolean work(Request start, Letter message) {
-        boolean hangs = start.hangs != null && message.body.startsWith(start.hangs);
-        if (hangs || start.pauseMs > 0) {
-            try {
-                Thread.sleep(hangs ? Long.MAX_VALUE : start.pauseMs);
-            } catch (InterruptedException closed) {
-                Thread.currentThread().interrupt();
-                return false;
+        try {
+            if (start.hangs != null && message.body.startsWith(start.hangs)) {
+                release(start).get();
+            } else if (start.pauseMs > 0) {
+                Thread.sleep(start.pauseMs);
             }
+        } catch (InterruptedException | ExecutionException closed) {
+            Thread.currentThread().interrupt();
+            return false;
         }
         return start.fails == null || !message.body.startsWith(start.fails);
     }
@@ -134,7 +150,7 @@ abstract class Agent {
     private void answer(Request request) {
         Map<String, Object> answer = new HashMap<>(Map.of("id", request.id));
         try {
-            answer.put("result", perform(request));
+            answer.put("result", request.op.equals("release") ? release(request).complete(null) : perform(request));
         } catch (Throwable problem) {
             StringBuilder text = new StringBuilder(problem.toString());
             for (Throwable cause = problem.getCause(); cause != null; cause = cause.getCause()) {

@@ -8,7 +8,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
@@ -49,7 +48,6 @@ public final class GrpcAgent extends Agent {
             return size() > RECEIVED_MAX;
         }
     });
-    private final Map<String, CompletableFuture<Void>> releases = new ConcurrentHashMap<>();
 
     public static void main(String[] none) throws Exception {
         new GrpcAgent().serve();
@@ -83,7 +81,6 @@ public final class GrpcAgent extends Agent {
             }
             case "ack" -> ack(client, received.get(request.handle));
             case "change" -> change(client, received.get(request.handle), time);
-            case "release" -> releases.get(request.client).complete(null);
             case "close" -> clients.remove(request.client).close();
             default -> throw new IllegalArgumentException("no such operation: " + request.op);
         }
@@ -163,11 +160,10 @@ public final class GrpcAgent extends Agent {
     }
 
     private MessageListener listener(Request request) {
-        releases.put(request.client, new CompletableFuture<>());
         return view -> {
             boolean succeeds = consume(request, letter(view));
             if (request.held) {
-                releases.get(request.client).join();
+                release(request).join();
             }
             return succeeds ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
         };

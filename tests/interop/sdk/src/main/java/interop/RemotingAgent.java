@@ -11,6 +11,7 @@ import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
+import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
@@ -18,8 +19,11 @@ import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.client.producer.TransactionListener;
+import org.apache.rocketmq.client.producer.TransactionMQProducer;
 import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
@@ -29,7 +33,7 @@ import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 
-/** The remoting client: plain and ordered sends, push and lite pull consumers. Its endpoint is a NameServer. */
+/** The remoting client: plain, ordered and transactional sends, push and pull consumers. Its endpoint is a NameServer. */
 public class RemotingAgent extends Agent {
     private static final String LITE_TOPIC = "__LITE_TOPIC";
 
@@ -45,6 +49,7 @@ public class RemotingAgent extends Agent {
         switch (request.op) {
             case "producer" -> producer(request);
             case "push", "lite" -> consumer(request);
+            case "classic" -> classic(request);
             case "send" -> {
                 return send(producers.get(request.client), request.message);
             }
@@ -79,7 +84,8 @@ public class RemotingAgent extends Agent {
     }
 
     private void producer(Request request) throws Exception {
-        DefaultMQProducer producer = new DefaultMQProducer(request.client, signing(request));
+        DefaultMQProducer producer =
+            request.held ? undecided(request) : new DefaultMQProducer(request.client, signing(request));
         configure(producer, request);
         if (!request.defaults) {
             producer.setSendMsgTimeout(request.seconds * 1000);
@@ -87,6 +93,24 @@ public class RemotingAgent extends Agent {
         producer.start();
         producers.put(request.client, producer);
         closers.put(request.client, producer::shutdown);
+    }
+
+    /** A producer that reports each back-check, and commits its transactions only after its release. */
+    private static TransactionMQProducer undecided(Request request) {
+        TransactionMQProducer producer = new TransactionMQProducer(request.client, signing(request));
+        producer.setTransactionListener(new TransactionListener() {
+            @Override
+            public LocalTransactionState executeLocalTransaction(Message message, Object argument) {
+                return LocalTransactionState.UNKNOW;
+            }
+
+            @Override
+            public LocalTransactionState checkLocalTransaction(MessageExt message) {
+                tell(request, letter(message));
+                return release(request).isDone() ? LocalTransactionState.COMMIT_MESSAGE : LocalTransactionState.UNKNOW;
+            }
+        });
+        return producer;
     }
 
     /** A start that fails late leaves the consumer running, as a member of its group. */
@@ -190,9 +214,18 @@ public class RemotingAgent extends Agent {
         }
         new Thread(() -> {
             while (consumer.isRunning()) {
-                consumer.poll().forEach(message -> tell(request, letter(message)));
+                consumer.poll().forEach(message -> take(request, letter(message)));
             }
         }).start();
+    }
+
+    @SuppressWarnings("deprecation")
+    private void classic(Request request) throws Exception {
+        DefaultMQPullConsumer consumer = new DefaultMQPullConsumer(request.group, signing(request));
+        configure(consumer, request);
+        consumer.getRegisterTopics().add(request.topic);
+        consumer.start();
+        closers.put(request.client, new PullLoop(consumer, request)::close);
     }
 
     private static Map<String, String> send(DefaultMQProducer producer, Letter letter) throws Exception {
@@ -204,9 +237,14 @@ public class RemotingAgent extends Agent {
         if (letter.level != null) {
             message.setDelayTimeLevel(letter.level);
         }
-        SendResult result = letter.group == null
-            ? producer.send(message)
-            : producer.send(message, new SelectMessageQueueByHash(), letter.group);
+        SendResult result;
+        if (producer instanceof TransactionMQProducer) {
+            result = producer.sendMessageInTransaction(message, null);
+        } else if (letter.group == null) {
+            result = producer.send(message);
+        } else {
+            result = producer.send(message, new SelectMessageQueueByHash(), letter.group);
+        }
         if (result.getSendStatus() != SendStatus.SEND_OK) {
             throw new IllegalStateException("status " + result.getSendStatus());
         }

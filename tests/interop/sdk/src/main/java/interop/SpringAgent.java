@@ -98,7 +98,7 @@ public final class SpringAgent extends Agent {
         RocketMQTemplate template = application.getBean(RocketMQTemplate.class);
         new Thread(() -> {
             while (application.isActive()) {
-                template.receive(MessageExt.class).forEach(message -> tell(request, RemotingAgent.letter(message)));
+                template.receive(MessageExt.class).forEach(message -> take(request, RemotingAgent.letter(message)));
             }
         }).start();
     }
