@@ -71,7 +71,8 @@ def play_wave(plan: Plan, cells: Sequence[Cell], events: Sequence[Event], report
         agents: dict[tuple[str, Path], Agent] = {}
 
         def agent_for(cell: Cell, event: Event) -> Agent:
-            name, home = key = cell.library.agent, host.home / event.name if cell.library is CPP else host.home
+            is_own = cell.library is CPP or event.kills_members
+            name, home = key = cell.library.agent, host.home / event.name if is_own else host.home
             if key not in agents:
                 prefix = ["setsid", *host.prefix, f"HOME={home / name}"]
                 agents[key] = stack.enter_context(Agent(name, home, defaults=True, prefix=prefix))
@@ -118,6 +119,8 @@ def play_event(event: Event, scene: Scene, report: Report) -> Marks:
             raise AssertionError(member.failure)
         ledger = scene.ledger(member)
         ledger.check()
+        if ledger.reported and not event.may_miss:
+            raise AssertionError(f"it has missed {len(ledger.reported)}: {', '.join(sorted(ledger.reported)[:3])}")
         if warning := warning_of(member.cell, has_lost=bool(ledger.excused)):
             findings = scene.servers.rows("group", "explain", member.group)["findings"]
             if warning not in [finding["cause"] for finding in findings]:

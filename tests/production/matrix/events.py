@@ -9,8 +9,9 @@ from harness.process import wait_until
 
 from ..cases import FULL_PERCENT
 from ..deployment import ASYNC_FLUSH, LIMIT_SECONDS
-from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, OWN_OFFSETS, PULL, Cell, Kind
-from .scene import COMMIT_SECONDS, ONCE, QUEUES, TAKEN, TOPIC, Member, Scene
+from . import retention
+from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, ORDERLY, OWN_OFFSETS, PULL, Cell, Kind
+from .scene import COMMIT_SECONDS, HUNG, ONCE, QUEUES, TAKEN, TOPIC, Member, Scene
 from .servers import Single, Trio
 
 # Longer than a client's route queries are apart.
@@ -61,10 +62,9 @@ def created_again(scene: Scene, _: Single) -> None:
 
 def created_again_while_stopped(scene: Scene, _: Single) -> None:
     _begin_with_retries(scene)
-    scene.leave(scene.members)
-    _create_again(scene)
-    scene.send(MANY)
-    scene.join(scene.members)
+    with scene.stopped():
+        _create_again(scene)
+        scene.send(MANY)
 
 
 def queues_added(scene: Scene, _: Single) -> None:
@@ -134,12 +134,7 @@ def drain(scene: Scene, _: Single) -> None:
 def full_disk(scene: Scene, servers: Single) -> None:
     def refuses_sends() -> bool:
         time.sleep(0.5)
-        try:
-            scene.metaq("send", "Probe", "x", "--queue", "broker-a/0")
-        except RuntimeError as problem:
-            scene.note(str(problem))
-            return True
-        return False
+        return scene.refusal("send", "Probe", "x", "--queue", "broker-a/0") is not None
 
     scene.metaq("topic", "create", "Probe")
     scene.begin()
@@ -169,10 +164,9 @@ def election(scene: Scene, servers: Trio) -> None:
     scene.send()
 
 
-def power_cut(scene: Scene, servers: Single) -> None:
-    """The last messages are consumed, retried and committed, but not fsynced."""
+def _lose_tail(scene: Scene, servers: Single) -> None:
+    """The members get some messages, the power fails before their fsync, and new messages reuse their offsets."""
     scene.command("cluster", "config", "set", "broker-a", f"flushIntervalCommitLog={FSYNC_MS}")
-    _begin_with_retries(scene)
     time.sleep(COMMIT_SECONDS)
     scene.send([TAKEN], poison=False)
     servers.await_fsync()
@@ -183,6 +177,30 @@ def power_cut(scene: Scene, servers: Single) -> None:
     servers.start_node()
     scene.forget_lost()
     scene.send(MANY)
+
+
+def power_cut(scene: Scene, servers: Single) -> None:
+    """The lost messages have been consumed, retried and committed."""
+    _begin_with_retries(scene)
+    _lose_tail(scene, servers)
+
+
+def power_cut_with_backlog(scene: Scene, servers: Single) -> None:
+    """The lost messages still wait in the clients. These have finished nothing in one queue, and some in the other."""
+    scene.for_each_group("create")
+    scene.create_topic()
+    scene.join(scene.members, hangs=True)
+    fresh, used = scene.queues()
+    scene.send_to(used, [TAKEN, TAKEN])
+    scene.settle()
+    for queue in (fresh, used):
+        scene.send_to(queue, [HUNG])
+    scene.await_hanging()
+    _lose_tail(scene, servers)
+    time.sleep(ROUND_SECONDS)  # the members pull again
+    scene.note("the listeners go on")
+    for member in scene.members:
+        member.clients[-1].release()
 
 
 def empty_volume(scene: Scene, servers: Single) -> None:
@@ -270,19 +288,36 @@ class Event:
     is_outside: bool = False
     starts_with_old_binary: bool = False
     settings: Mapping[str, str] = field(default_factory=dict, hash=False)
-    # The kinds that keep their offsets themselves, so that its commands cannot move them.
+    # The kinds that keep their offsets themselves, so that its commands cannot move them, or retention ignores them.
     left_out: tuple[Kind, ...] = ()
+    only: Kind | None = None
+    # Its members need processes of their own.
+    kills_members: bool = False
+    # Whether a message may be lacking if `group missed` lists it.
+    may_miss: bool = True
 
     def applies_to(self, cell: Cell) -> bool:
-        return cell.kind not in self.left_out
+        return cell.kind not in self.left_out and self.only in (None, cell.kind)
 
 
+WITHOUT_COMMITS = (BROADCASTING, OWN_OFFSETS)
 ALL = [
     Event("election", election, has_failover=True),
     Event("drain", drain),
     Event("full-disk", full_disk),
+    Event("filling-disk", retention.filling_disk, masters=1, left_out=WITHOUT_COMMITS, may_miss=False),
+    Event(
+        "hung-listener",
+        retention.hung_listener,
+        masters=1,
+        settings=retention.EXPIRE_AT_ONCE,
+        left_out=WITHOUT_COMMITS,
+        kills_members=True,
+        may_miss=False,
+    ),
     Event("outside-port", outside_port, is_outside=True),
     Event("power-cut", power_cut, masters=1, settings=ASYNC_FLUSH),
+    Event("power-cut-backlog", power_cut_with_backlog, masters=1, settings=ASYNC_FLUSH, only=ORDERLY),
     Event("empty-volume", empty_volume, masters=1),
     Event("upgrade", upgrade, masters=1, has_failover=True, starts_with_old_binary=True),
     Event("late-topic", topic_comes_later),
@@ -293,9 +328,9 @@ ALL = [
     Event("queues-added", queues_added),
     Event("queues-removed", queues_removed),
     Event("queues-back", queues_brought_back),
-    Event("clone", clone, left_out=(BROADCASTING, OWN_OFFSETS)),
+    Event("clone", clone, left_out=WITHOUT_COMMITS),
     Event("reset", reset, left_out=(OWN_OFFSETS,)),
-    Event("undo", reset_undone, left_out=(BROADCASTING, OWN_OFFSETS)),
+    Event("undo", reset_undone, left_out=WITHOUT_COMMITS),
 ]
 
 

@@ -28,6 +28,8 @@ TOPIC = "Orders"
 QUEUES = 2
 # The beginnings of bodies. A listener takes the first kind, fails the second once, and the third always.
 TAKEN, ONCE, ALWAYS = "taken", "once", "refuse"
+# A member that has joined with `hangs` waits at this kind until it is released. Any other takes it.
+HUNG = "hung"
 # Of gRPC groups, and of orderly consumers, which have no limit by default.
 RETRIES = 2
 RETRY_POLICY = json.dumps({"type": "CUSTOMIZED", "customizedRetryPolicy": {"next": [1000]}})
@@ -85,13 +87,22 @@ class Scene:
         self.note(f"metaq {' '.join(words)}")
         self.metaq(*words)
 
+    def refusal(self, *words: str) -> str | None:
+        """Runs a command, and returns its error."""
+        try:
+            self.metaq(*words)
+        except RuntimeError as problem:
+            self.note(str(problem))
+            return str(problem)
+        return None
+
     # The topic and the groups
 
-    def begin(self) -> None:
+    def begin(self, hangs: bool = False) -> None:
         """The usual start of an event: each member reads all queues."""
         self.create_groups()
         self.create_topic()
-        self.join(self.members)
+        self.join(self.members, hangs)
         self.reach()
         self._since = time.time()
 
@@ -134,15 +145,21 @@ class Scene:
         with ThreadPoolExecutor(COMMANDS_AT_ONCE) as pool:
             list(pool.map(lambda member: self.metaq("group", verb, member.group, *words), self.members))
 
+    @contextlib.contextmanager
+    def stopped(self) -> Iterator[None]:
+        self.leave(self.members)
+        yield
+        self.join(self.members)
+
     # Consumers
 
-    def join(self, members: Sequence[Member]) -> None:
+    def join(self, members: Sequence[Member], hangs: bool = False) -> None:
         """The libraries side by side, and the members of each in turn."""
 
         def join_all(agent: Agent) -> None:
             for member in members:
                 if member.agent is agent:
-                    self._join(member)
+                    self._join(member, hangs)
 
         side_by_side(*(partial(join_all, agent) for agent in {member.agent for member in members}))
 
@@ -157,7 +174,31 @@ class Scene:
 
         side_by_side(*(partial(close, member) for member in members if member.running.is_set()))
 
-    def _join(self, member: Member) -> None:
+    def await_hanging(self) -> None:
+        """Fails the cell of a member that does not come to a HUNG message."""
+
+        def busy() -> list[Member]:
+            time.sleep(1)
+            return [it for it in self.members if not any(told["body"].startswith(HUNG) for told in it.told())]
+
+        self._wait_for_none(lambda: len(busy()), STALL_SECONDS)
+        for member in busy():
+            member.failure = member.failure or "it does not get the message at which it should hang"
+
+    def kill_hanging(self) -> None:
+        """Kills the processes of all members, which the event must not share. They are ready for `join` afterwards."""
+        self.end()
+        agents = {member.agent for member in self.members}
+        for agent in agents:
+            agent.kill()
+        self.note("the members are killed")
+        for member in self.members:
+            for message in member.told():
+                message["failed"] = message.get("failed") or message["body"].startswith(HUNG)
+        for agent in agents:
+            agent.launch()
+
+    def _join(self, member: Member, hangs: bool) -> None:
         kind, is_remoting = member.cell.kind, member.cell.library.is_remoting
         arguments: dict[str, object] = {
             "endpoint": self.servers.nameserver if is_remoting else self.servers.grpc,
@@ -173,6 +214,8 @@ class Scene:
         }
         if kind is ORDERLY:
             arguments["retries"] = RETRIES
+        if hangs:
+            arguments["hangs"] = HUNG
         for attempt in range(START_ATTEMPTS):
             try:
                 client = member.agent.start(kind.operation, **arguments)
@@ -190,9 +233,9 @@ class Scene:
         member.running = threading.Event()
         member.running.set()
         if kind.is_simple:
-            in_background(self._receive, member, client, member.running)
+            in_background(self._receive, member, client, member.running, hangs)
 
-    def _receive(self, member: Member, client: Client, running: threading.Event) -> None:
+    def _receive(self, member: Member, client: Client, running: threading.Event, hangs: bool) -> None:
         """The application of a simple consumer. In a FIFO group, it hands back the rest of a batch after a failure."""
         is_fifo = "--orderly" in member.cell.kind.group_options
         while running.is_set():
@@ -203,6 +246,8 @@ class Scene:
                     failed = body.startswith(ALWAYS) or (body.startswith(ONCE) and message["attempt"] == 1)
                     if not is_blocked:
                         client.told.append({**message, "failed": failed})
+                        if hangs and body.startswith(HUNG):
+                            return
                     if failed or is_blocked:
                         client.change(message, 1)
                         is_blocked = is_fifo
@@ -226,10 +271,10 @@ class Scene:
         sent = []
         for queue in self.queues():
             is_last = queue.number == self._write_queues - 1
-            sent += self._send_to(queue, [*kinds, ALWAYS] if poison and is_last else kinds)
+            sent += self.send_to(queue, [*kinds, ALWAYS] if poison and is_last else kinds)
         return sent
 
-    def _send_to(self, queue: Queue, kinds: Sequence[str]) -> list[Send]:
+    def send_to(self, queue: Queue, kinds: Sequence[str]) -> list[Send]:
         """It tries until a send is acknowledged. Each attempt has bodies of its own."""
         end = time.monotonic() + LIMIT_SECONDS
         place = f"{queue.broker}/{queue.number}"
