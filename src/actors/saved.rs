@@ -52,7 +52,7 @@ impl Saved {
             crate::sometimes!("a config file was read from its backup");
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
-        let file = Offloaded::new(Arc::clone(&env.disk), file);
+        let file = Offloaded::new(Arc::clone(&env.disk), file.with_ballast_of(root));
         Ok((
             Saved { file, path, content, trouble: Trouble::blocking_writes_in(env), journal: None },
             loaded.into_value().unwrap_or_default(),

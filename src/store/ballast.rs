@@ -1,19 +1,21 @@
 //! Reserves disk space for the writes that are needed to free a full disk.
 //!
 //! Before a segment is deleted, its consume queue entries and the timer log must be written. Before a master starts,
-//! its epoch must be. On a completely full disk, nothing could therefore ever be deleted.
+//! its epoch must be. A commit, a reset or a deletion that releases a segment must be saved. On a completely full disk,
+//! nothing could therefore ever be deleted.
 //!
 //! The file `ballast` reserves blocks for these writes. It shrinks in small steps while one of them fails for lack of
 //! space, so that new segments and the index get almost none of it. Its content is meaningless.
 
 use std::io;
+use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use super::consume_queue::ConsumeQueue;
 use super::error::is_out_of_space;
 use super::handle::Store;
 use super::paths;
-use crate::env::{Canary, OpenMode, Space};
+use crate::env::{Canary, Disk, OpenMode, Space};
 
 /// The limit on the size of the ballast (reserved disk space), which is otherwise two segments: a page for each of
 /// 8,192 queues.
@@ -30,10 +32,13 @@ impl Store {
     pub(super) async fn keep_ballast(&self, space: Space) -> io::Result<()> {
         let bytes = self.ballast_bytes();
         let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.segment_size()).contains(&space.available);
-        if !is_wanted || self.env.canary(Canary::NoBallast) || self.has_ballast.load(Ordering::Acquire) {
+        let path = paths::ballast(&self.options.root);
+        let is_whole = || self.has_ballast.load(Ordering::Acquire) && len_of(&*self.env.disk, &path) >= bytes;
+        if !is_wanted || self.env.canary(Canary::NoBallast) || is_whole() {
             return Ok(());
         }
-        self.env.disk.open(&paths::ballast(&self.options.root), OpenMode::CreateOrOpen)?.allocate(bytes).await?;
+        self.has_ballast.store(false, Ordering::Release);
+        self.env.disk.open(&path, OpenMode::CreateOrOpen)?.allocate(bytes).await?;
         self.has_ballast.store(true, Ordering::Release);
         Ok(())
     }
@@ -41,14 +46,7 @@ impl Store {
     /// Shrinks the ballast file (reserved disk space) by one step if `error` is an out-of-space error. Returns whether
     /// it did, so that a retry may succeed.
     pub fn shed_ballast(&self, error: &io::Error) -> bool {
-        let disk = &self.env.disk;
-        let path = paths::ballast(&self.options.root);
-        let left = || disk.metadata(&path).ok().map(|file| file.len).filter(|len| *len > 0);
-        let Some(left) = is_out_of_space(error).then(left).flatten() else { return false };
-        crate::sometimes!("a full disk took space from the ballast");
-        self.has_ballast.store(false, Ordering::Release);
-        let rest = left.saturating_sub(self.ballast_bytes() / PIECES);
-        disk.open(&path, OpenMode::CreateOrOpen).and_then(|file| file.set_len(rest)).is_ok()
+        shed(&*self.env.disk, &paths::ballast(&self.options.root), error, self.ballast_bytes() / PIECES)
     }
 
     /// Writes a queue's entries to its files, and keeps the newest `keep` in memory too. On a full disk it frees
@@ -65,4 +63,18 @@ impl Store {
     fn ballast_bytes(&self) -> u64 {
         BYTES_MAX.min(2 * self.segment_size())
     }
+}
+
+/// Shrinks the ballast file at `path` by `bytes` if `error` is an out-of-space error. Returns whether it did.
+pub(super) fn shed(disk: &dyn Disk, path: &Path, error: &io::Error, bytes: u64) -> bool {
+    let left = if is_out_of_space(error) { len_of(disk, path) } else { 0 };
+    if left == 0 {
+        return false;
+    }
+    crate::sometimes!("a full disk took space from the ballast");
+    disk.open(path, OpenMode::CreateOrOpen).and_then(|file| file.set_len(left.saturating_sub(bytes))).is_ok()
+}
+
+fn len_of(disk: &dyn Disk, path: &Path) -> u64 {
+    disk.metadata(path).map_or(0, |file| file.len)
 }

@@ -123,6 +123,9 @@ pub(crate) fn needs_no_sync(error: &io::Error) -> bool {
     matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | InvalidInput)
 }
 
+/// The unit in which file systems allocate space.
+const PAGE: u64 = 4096;
+
 /// One config file and its backup. Saves need `&mut`, so they never overlap.
 pub struct ConfigFile {
     disk: Arc<dyn Disk>,
@@ -131,6 +134,8 @@ pub struct ConfigFile {
     /// Whether `path` is known to hold a complete version, so that it may become the backup.
     main_is_good: bool,
     failed_saves: u64,
+    /// The [ballast](super::ballast) file from which a save takes space on a full disk.
+    ballast: Option<PathBuf>,
 }
 
 /// One of the two files as found on disk.
@@ -171,7 +176,12 @@ impl ConfigFile {
                 }
             },
         };
-        Ok((ConfigFile { disk, path, len_max, main_is_good, failed_saves: 0 }, loaded))
+        Ok((ConfigFile { disk, path, len_max, main_is_good, failed_saves: 0, ballast: None }, loaded))
+    }
+
+    /// Lets saves succeed on a full disk, with the space that the store in `root` has reserved.
+    pub(crate) fn with_ballast_of(self, root: &Path) -> ConfigFile {
+        ConfigFile { ballast: Some(super::paths::ballast(root)), ..self }
     }
 
     /// The path of the main file, not of its backup.
@@ -188,7 +198,12 @@ impl ConfigFile {
     /// Replaces the content. When this returns `Ok`, the file and its directory are fsynced. After an error, the disk
     /// holds either the previous content or `content`, complete in both cases.
     pub async fn save(&mut self, content: &[u8]) -> Result<(), ConfigSaveError> {
-        let saved = self.try_save(content).await;
+        let mut saved = self.try_save(content).await;
+        while let (Err(ConfigSaveError::Io { error, .. }), Some(ballast)) = (&saved, &self.ballast)
+            && super::ballast::shed(&*self.disk, ballast, error, (content.len() as u64 + 1).next_multiple_of(PAGE))
+        {
+            saved = self.try_save(content).await;
+        }
         if saved.is_err() {
             self.failed_saves += 1;
         }

@@ -89,6 +89,7 @@ impl DeletedTopics {
             open()
         });
         let (file, loaded) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
+        let file = file.with_ballast_of(root);
         let ends = loaded.into_value().unwrap_or_default();
         Ok(DeletedTopics { saved: ends.clone(), ends, file, epoch: None, begun_anew: BTreeSet::new() })
     }

@@ -74,8 +74,7 @@ pub struct Store {
     /// How suitable the replica that could replace this master is for that role, by its disk and clock. See
     /// [`Store::await_successor`].
     pub(crate) successor: Mutex<Option<Fitness>>,
-    /// Whether this process has allocated the [`ballast`](super::ballast) file (reserved disk space), and has not
-    /// shrunk it since.
+    /// Whether this process has allocated the [`ballast`](super::ballast) file (reserved disk space).
     pub(crate) has_ballast: AtomicBool,
     /// The corrupt records that have been found.
     pub(crate) corrupt_records: CorruptRecords,

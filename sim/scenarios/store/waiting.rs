@@ -1,26 +1,29 @@
 //! Retention waits for a group that has stopped, while another topic fills the disk (INV-RET-3).
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use metaq::env::Disk;
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
 use crate::client::peer::number;
 use crate::client::requests;
+use crate::disk::disk_of;
 use crate::kit::operator::{Operator, Request};
 use crate::kit::promises::OWED_KEPT;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
-use crate::well_known::{GROUP, TOPIC};
+use crate::well_known::{GROUP, STORE, TOPIC};
 use crate::world::{Verdict, World};
 
 pub const STOPPED_GROUP: Scenario = Scenario {
     name: "retention_waits",
     mark: "an unread message held the oldest segment of a filling disk",
     story: "finished messages make room, and those of a stopped group do not: sends are refused by its name, through a restart, \
-            until it commits, is reset, or loses its topic",
+            until it commits, is reset, or loses its topic, in some runs without a free block",
     draft: |d| {
         d.lan().set("cleanFileForciblyEnable", true);
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
@@ -79,6 +82,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         requests::reset(STOPPED, QUIET, 0, Some(OWED), 0),
         requests::delete_topic(QUIET),
     ];
+    if random.chance(500) {
+        let space = disk_of(&world, operator.broker).space(Path::new(STORE)).expect("no fault");
+        world.disk(operator.broker).set_capacity(space.total - space.available);
+    }
     operator.cluster.ask(0, random.pick(&ways_out).clone()).await?;
     sends_go_on(&mut operator).await
 }
