@@ -30,17 +30,17 @@ impl Store {
         let mut deleted = Ok(());
         self.holds.on_pass();
         self.note_delay_progress();
+        self.note_rollable();
         guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
         let reason = match effects.last() {
             Some(&RetentionEffect::DeleteSegments { reason, .. }) => Some(reason),
             _ => None,
         };
-        let unowed = self.unowed_count(guard, &seen, reason.is_some()).unwrap_or_else(|error| {
+        let count = self.deletable_count(guard, &seen, reason).unwrap_or_else(|error| {
             deleted = Err(error);
             0
         });
-        let count = reason.map_or(0, |reason| self.deletable_count(guard, &seen, reason, unowed));
         if let Some(reason) = reason.filter(|_| count > 0) {
             guard.check_deletion(&seen, count);
             deleted = self.delete_oldest_segments(count).await.map(drop);

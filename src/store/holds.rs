@@ -1,8 +1,9 @@
 //! What keeps a segment that retention would delete: [unread messages](super::retention::Hold), a topic's `reserve.time`,
-//! messages that wait in a delay level, and open transactions.
+//! messages that wait in a delay level, open transactions, and [parked messages](Parked).
 //!
 //! A delayed message keeps its segment until the broker has moved the message to the timer, which protects its own
-//! records with [`Store::pin`]. A half message keeps its segment until the broker has copied it to the log's end.
+//! records with [`Store::pin`]. A half or parked message keeps its segment until the broker has copied it to the
+//! log's end.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -10,12 +11,15 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::error::StoreError;
 use super::handle::Store;
-use super::retention::{DeleteReason, DiskGuard, Hold, Observation, Segment, Waiter, first_kept};
+use super::retention::{DeleteReason, DiskGuard, Hold, Observation, Parked, Segment, Waiter, first_kept};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
 use crate::env::{Canary, Millis, debug_invariant};
 use crate::maps::CollectMap;
-use crate::proto::message::system::{SCHEDULE_TOPIC, TRANS_HALF_TOPIC, is_internal_topic};
+use crate::proto::message::names::is_dlq_topic;
+use crate::proto::message::system::{
+    SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC, TRANS_HALF_TOPIC, is_internal_topic,
+};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The most holds on the oldest segment that health names.
@@ -46,6 +50,13 @@ pub(crate) trait Promises: Send + Sync {
     /// Who waits for which messages. Empty at a slave, which keeps the segments that its master keeps.
     fn unread(&self, store: &Store) -> Vec<Unread>;
 
+    /// For each lite group, an unfinished message below `below`, in the oldest segment that has one. The result may
+    /// stem from an earlier pass, unless a deletion depends on it (`is_decisive`). Empty at a slave.
+    fn unread_lite(&self, store: &Store, below: PhysicalOffset, is_decisive: bool) -> Vec<Hold>;
+
+    /// The parked messages that have no durable copy. None at a slave.
+    fn parked(&self) -> Result<Parked, StoreError>;
+
     /// Called at the start of each pass of retention.
     fn on_pass(&self);
 
@@ -62,10 +73,17 @@ pub(crate) struct Holds {
     /// Delayed and half messages below this position block retention, and are to be copied to the log's end.
     copy_below: AtomicU64,
     /// Whether the last attempt failed to copy undelivered messages out of the segments that retention wants to delete.
+    /// Only with `keepUnreadMessages=false` does a full disk then delete them.
     moving_fails: AtomicBool,
     blockers: Mutex<Vec<Hold>>,
-    /// A callback that requests new copies of the open half messages that block retention.
-    roll_halves: OnceLock<Box<dyn Fn() + Send + Sync>>,
+    /// The warnings about abandoned groups that hold their topics in the bucket.
+    bucket_warnings: Mutex<Vec<String>>,
+    /// Parked messages below this position are to be copied to the log's end.
+    roll_below: AtomicU64,
+    /// Whether the log had messages at the last pass that may have to be copied before their segment is deleted.
+    may_roll: AtomicBool,
+    /// The callbacks that request new copies of the half and parked messages that block retention.
+    rollers: Mutex<Vec<Box<dyn Fn() + Send + Sync>>>,
 }
 
 /// The delivery progress of the delay levels, as retention sees it. Delivering a delayed message appends a copy to its
@@ -91,10 +109,9 @@ impl Holds {
         let _ = self.promises.set(promises);
     }
 
-    /// Registers the callback that runs when open half messages block retention, and must be written again. Only the
-    /// first call has an effect.
-    pub(crate) fn on_blocking_halves(&self, roll: Box<dyn Fn() + Send + Sync>) {
-        let _ = self.roll_halves.set(roll);
+    /// Adds a callback that runs when half or parked messages block retention, and must be written again.
+    pub(crate) fn on_blocking(&self, roll: Box<dyn Fn() + Send + Sync>) {
+        self.rollers.lock().unwrap_or_else(PoisonError::into_inner).push(roll);
     }
 
     pub(super) fn on_pass(&self) {
@@ -110,6 +127,15 @@ impl Holds {
         PhysicalOffset(self.copy_below.load(Ordering::Acquire))
     }
 
+    /// The position below which parked messages are to be copied to the log's end.
+    pub(crate) fn roll_below(&self) -> PhysicalOffset {
+        PhysicalOffset(self.roll_below.load(Ordering::Acquire))
+    }
+
+    pub(super) fn may_roll(&self) -> bool {
+        self.may_roll.load(Ordering::Acquire)
+    }
+
     /// Records whether the last attempt failed to copy undelivered messages out of the segments that retention wants to
     /// delete.
     pub(crate) fn set_moving_fails(&self, fails: bool) {
@@ -119,6 +145,20 @@ impl Holds {
     /// What keeps the oldest segment, while the disk is above `diskMaxUsedSpaceRatio`.
     pub(crate) fn blockers(&self) -> Vec<Hold> {
         self.blockers.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The warnings of a master's health.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let of_bucket = self.bucket_warnings.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        self.blockers().iter().map(|hold| format!("the disk is filling, and {hold}")).chain(of_bucket).collect()
+    }
+
+    pub(crate) fn set_bucket_warnings(&self, warnings: Vec<String>) {
+        *self.bucket_warnings.lock().unwrap_or_else(PoisonError::into_inner) = warnings;
+    }
+
+    fn set_blockers(&self, blockers: Vec<Hold>) {
+        *self.blockers.lock().unwrap_or_else(PoisonError::into_inner) = blockers;
     }
 
     fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
@@ -145,26 +185,77 @@ impl Store {
         delays.on_flushed(safe);
     }
 
-    /// Returns how many of the oldest segments nobody waits for, and updates [`Holds::blockers`]. It reads one entry of each
-    /// queue with unread messages, and only if a deletion `is_due` or the disk is tight.
-    pub(super) fn unowed_count(
+    /// Notes whether the end of the last segment has to be kept free for copies.
+    pub(super) fn note_rollable(&self) {
+        let is_rolled = |topic: &str| {
+            is_dlq_topic(topic) || [SCHEDULE_TOPIC, TRANS_HALF_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC].contains(&topic)
+        };
+        let may_roll = self.queues.all().iter().any(|it| is_rolled(it.topic()) && it.min() < it.stored_end());
+        self.holds.may_roll.store(may_roll, Ordering::Release);
+    }
+
+    /// Returns how many of the oldest segments can be deleted for `reason`, requests copies of the messages that keep the
+    /// next ones, and updates [`Holds::blockers`]. It reads one entry of each queue with unread messages, and only if a
+    /// deletion is due or the disk is tight.
+    pub(super) fn deletable_count(
         &self,
         guard: &DiskGuard,
         seen: &Observation<'_>,
-        is_due: bool,
+        reason: Option<DeleteReason>,
     ) -> Result<usize, StoreError> {
+        let due = reason.map_or(0, |reason| self.due_count(guard, seen, reason));
         let is_tight = guard.is_tight(seen);
-        let looks = guard.policy().keeps_unread && (is_due || is_tight) && !self.env.canary(Canary::UnreadDeleted);
-        let holds = if looks { self.holds_of_readers(seen.now, guard.reserved_ms())? } else { Vec::new() };
         let finished = &seen.segments[..seen.segments.len().saturating_sub(1)];
+        let promises = self.holds.promises.get().filter(|_| due > 0 || is_tight);
+        let (Some(promises), Some(oldest)) = (promises, finished.first()) else {
+            self.holds.set_blockers(Vec::new());
+            return Ok(due);
+        };
         let expired_by = seen.now.plus(-guard.reserved_ms());
-        let kept = |needed| first_kept(&holds, finished, expired_by, needed);
+        let free = |holds: &[Hold]| {
+            first_kept(holds, finished, expired_by, guard.needed(seen)).map_or(finished.len(), |(index, _)| index)
+        };
+
+        let keeps_unread = guard.policy().keeps_unread && !self.env.canary(Canary::UnreadDeleted);
+        let mut owed = Vec::new();
+        let mut parked = Parked::default();
+        let mut waiting = self.waiting_holds();
+        if keeps_unread {
+            owed = self.holds_of_readers(seen.now, guard.reserved_ms())?;
+            parked = promises.parked()?;
+        } else if due > 0
+            && (reason == Some(DeleteReason::Forced) || seen.no_space)
+            && self.holds.moving_fails.swap(false, Ordering::AcqRel)
+        {
+            // The operator prefers a loss to a disk that stays full.
+            crate::sometimes!("retention gave up waiting messages that a full disk could not move");
+            waiting.clear();
+        }
+        let unrolled = free(&waiting).min(free(&parked.holds));
+        let mut unowed = free(&owed);
+        if keeps_unread && unowed > 0 && self.lite.is_used() {
+            let is_pinned = self.kept_from() < oldest.end().0 || self.waits_for_bucket();
+            let below = finished[due.clamp(1, unowed) - 1].end();
+            owed.extend(promises.unread_lite(self, below, due > 0 && unrolled > 0 && !is_pinned));
+            unowed = free(&owed);
+        }
+        let wanted = due.min(unowed);
+        let copy_below = finished[..wanted].last().map_or(PhysicalOffset(0), Segment::end);
+        self.request_copies(&waiting, copy_below, parked.roll_below(finished, wanted));
+
+        // Messages that are about to be copied are named only once the disk is full in spite of that.
+        let is_stuck = wanted > 0 && (guard.refusal().is_some() || seen.no_space);
+        if is_stuck {
+            owed.extend(waiting.into_iter().chain(self.timer_hold()));
+        }
+        if is_stuck || parked.fill(finished) {
+            owed.extend(parked.holds);
+        }
         // A hold that yields at the disk's limit stops no send.
-        let blockers = kept(1).filter(|(index, _)| *index == 0 && is_tight).map(|(_, holds)| holds).unwrap_or_default();
+        let blockers = first_kept(&owed, &finished[..usize::from(is_tight)], expired_by, 1).unwrap_or_default().1;
         crate::sometimes!(!blockers.is_empty(), "an unread message held the oldest segment of a filling disk");
-        *self.holds.blockers.lock().unwrap_or_else(PoisonError::into_inner) =
-            blockers.into_iter().take(BLOCKERS_MAX).cloned().collect();
-        Ok(kept(guard.needed(seen)).map_or(finished.len(), |(index, _)| index))
+        self.holds.set_blockers(blockers.into_iter().take(BLOCKERS_MAX).cloned().collect());
+        Ok(wanted.min(unrolled))
     }
 
     fn holds_of_readers(&self, now: Millis, reserved_ms: i64) -> Result<Vec<Hold>, StoreError> {
@@ -174,79 +265,70 @@ impl Store {
         let is_local = |topic: &str| !self.tier.has_bucket() || is_internal_topic(topic) || self.lite.is_parent(topic);
         for Unread { queue, from, waiter } in promises.unread(self).into_iter().filter(|it| is_local(it.queue.topic()))
         {
-            let hold = |entry: QueueEntry| Hold { position: entry.physical, topic: Arc::clone(queue.topic()), waiter };
+            let hold = |entry: QueueEntry| Hold::new(entry.physical, Arc::clone(queue.topic()), waiter);
             holds.extend(self.entry_from(&queue, from)?.map(hold));
         }
         Ok(holds)
     }
 
-    /// Returns how many of the segments that `guard` would delete, but at most `unowed`, are not held by a reserve time, a
-    /// delayed message or an open transaction. Requests new copies of the messages that hold the others.
-    pub(super) fn deletable_count(
-        &self,
-        guard: &DiskGuard,
-        seen: &Observation<'_>,
-        reason: DeleteReason,
-        unowed: usize,
-    ) -> usize {
-        let end = |segment: &Segment| PhysicalOffset(segment.base.0 + segment.len);
+    /// Returns how many of the segments that `guard` would delete have no message that their topic's `reserve.time` keeps
+    /// from expiring.
+    fn due_count(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
         let mut segments = seen.segments.to_vec();
         let reserved_from = self.reserved_from(seen.now, guard.reserved_ms()).map(|hold| hold.position);
         if let Some(from) = reserved_from {
-            let young = segments.iter_mut().filter(|segment| end(segment) > from);
+            let young = segments.iter_mut().filter(|segment| segment.end() > from);
             young.for_each(|segment| segment.modified = Millis(i64::MAX));
         }
-        let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason).min(unowed);
-
-        let is_forced = reason == DeleteReason::Forced;
+        let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason);
         debug_invariant!(
-            is_forced || reserved_from.is_none_or(|from| segments[..count].iter().all(|it| end(it) <= from)),
+            reason == DeleteReason::Forced
+                || reserved_from.is_none_or(|from| segments[..count].iter().all(|it| it.end() <= from)),
             "INV-RET-2: a segment expires with a message within its topic's reserve.time"
         );
-        // If a full disk has no room to copy the pending delayed and half messages out of these segments, delete the
-        // segments anyway. Otherwise the disk would stay full forever.
-        if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
-            crate::sometimes!("retention gave up waiting messages that a full disk could not move");
-            return count;
+        count
+    }
+
+    /// Has the `waiting` messages below `copy_below` written again, and the parked ones below `roll_below`.
+    fn request_copies(&self, waiting: &[Hold], copy_below: PhysicalOffset, roll_below: Option<PhysicalOffset>) {
+        let blocks = |topic: &str| waiting.iter().any(|hold| hold.position < copy_below && *hold.topic == *topic);
+        crate::sometimes!(blocks(SCHEDULE_TOPIC), "a message in a delay level held its segment");
+        crate::sometimes!(blocks(TRANS_HALF_TOPIC), "an open half message held its segment");
+        if blocks(SCHEDULE_TOPIC) || blocks(TRANS_HALF_TOPIC) {
+            self.holds.copy_below.fetch_max(copy_below.0, Ordering::AcqRel);
         }
-        let (delayed, half) = match self.oldest_delayed().and_then(|delayed| Ok((delayed, self.oldest_half()?))) {
-            Ok(waiting) => waiting,
-            Err(error) => {
-                tracing::warn!(%error, "retention cannot determine which delayed messages are pending");
-                return if is_forced { count } else { 0 };
-            }
+        self.holds.roll_below.store(roll_below.unwrap_or_default().0, Ordering::Release);
+        if blocks(TRANS_HALF_TOPIC) || roll_below.is_some() {
+            self.holds.rollers.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|roll| roll());
+        }
+    }
+
+    /// The oldest message that waits in each delay level, and the oldest open half message. A queue that cannot be read
+    /// holds the whole log.
+    fn waiting_holds(&self) -> Vec<Hold> {
+        let delayed = self.holds.delays().as_ref().map(|delays| delays.synced.clone()).unwrap_or_default();
+        let delayed = delayed.into_iter().map(|(id, offset)| (SCHEDULE_TOPIC, id, offset));
+        let half = self.holds.promises.get().and_then(|promises| promises.half_progress());
+        let hold = |(topic, id, offset)| {
+            let queue = self.queue(topic, id)?;
+            let position = match self.entry_from(&queue, offset) {
+                Ok(entry) => entry?.physical,
+                Err(error) => {
+                    tracing::warn!(topic, %error, "retention cannot determine which messages are pending");
+                    self.holds.set_moving_fails(true);
+                    self.min()
+                }
+            };
+            Some(Hold::new(position, Arc::clone(queue.topic()), Waiter::Broker))
         };
-        let oldest = delayed.iter().chain(&half).map(|entry| entry.physical).min();
-        let expired = &seen.segments[..count];
-        let held = expired.iter().position(|segment| oldest.is_some_and(|oldest| oldest < end(segment)));
-        let Some((held, last)) = held.zip(expired.last()) else { return count };
-        crate::sometimes!(
-            delayed.iter().any(|entry| entry.physical < end(last)),
-            "a message in a delay level held its segment"
-        );
-        self.holds.copy_below.fetch_max(end(last).0, Ordering::AcqRel);
-        if let Some(roll) = self.holds.roll_halves.get().filter(|_| half.is_some_and(|it| it.physical < end(last))) {
-            crate::sometimes!("an open half message held its segment");
-            roll();
-        }
-        held
+        delayed.chain(half.map(|offset| (TRANS_HALF_TOPIC, 0, offset))).filter_map(hold).collect()
     }
 
-    fn oldest_half(&self) -> Result<Option<QueueEntry>, StoreError> {
-        let progress = self.holds.promises.get().and_then(|promises| promises.half_progress());
-        let Some((queue, offset)) = self.queue(TRANS_HALF_TOPIC, 0).zip(progress) else { return Ok(None) };
-        self.entry_from(&queue, offset)
-    }
-
-    /// The oldest message that waits in each delay level.
-    fn oldest_delayed(&self) -> Result<Vec<QueueEntry>, StoreError> {
-        let progress = self.holds.delays().as_ref().map(|delays| delays.synced.clone()).unwrap_or_default();
-        let mut oldest = Vec::new();
-        for (queue_id, offset) in progress {
-            let Some(queue) = self.queue(SCHEDULE_TOPIC, queue_id) else { continue };
-            oldest.extend(self.entry_from(&queue, offset)?);
-        }
-        Ok(oldest)
+    /// At a master, the [pin](Store::pin) is that of the timer. At a slave it is the start of the master's log.
+    fn timer_hold(&self) -> Option<Hold> {
+        self.holds.delays().as_ref()?;
+        let queue = self.queue(TIMER_TOPIC, 0).filter(|queue| queue.min() < queue.stored_end())?;
+        Some(Hold::new(self.pinned()?, Arc::clone(queue.topic()), Waiter::Broker))
     }
 
     /// The oldest message that is still within its topic's `reserve.time`. Only topics whose
@@ -259,7 +341,7 @@ impl Store {
         topics.retain(|(topic, _)| !has_catalog || self.lite.is_parent(topic));
         let mut oldest: Option<Hold> = None;
         for (topic, reserve_ms) in topics.into_iter().filter(|(_, reserve_ms)| *reserve_ms > usual_ms) {
-            let hold = |position| Hold { position, topic: Arc::clone(&topic), waiter: Waiter::ReserveTime };
+            let hold = |position| Hold::new(position, Arc::clone(&topic), Waiter::ReserveTime);
             for queue in self.queues_of(&topic) {
                 let first = self.offset_by_time(&queue, now.plus(-reserve_ms), Boundary::Lower);
                 let position = match first.and_then(|first| self.entry_from(&queue, first)) {

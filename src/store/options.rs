@@ -81,7 +81,7 @@ fn record_size_max(body_bytes_max: u32) -> u64 {
 
 impl Store {
     /// The largest record that is appended.
-    pub(super) fn record_size_max(&self) -> u64 {
+    pub(crate) fn record_size_max(&self) -> u64 {
         self.record_size_max.load(Ordering::Relaxed)
     }
 

@@ -19,6 +19,7 @@ pub(crate) mod promotion_record;
 pub(crate) mod rate_exchange;
 pub(crate) mod registration;
 mod restore;
+mod parked;
 pub(crate) mod role;
 pub(crate) mod slave_sync;
 pub(crate) mod tier;

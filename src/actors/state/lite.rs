@@ -97,7 +97,8 @@ fn over(log: &Log, tables: &Tables) -> Vec<(u64, u64)> {
 
 fn record_of(log: &Log, ends: &Ends) -> Result<AppendBatch, StoreError> {
     let topic = SystemTopic::open(&log.store, LITE_ENDS_TOPIC, 0, log.node.advertised)?;
-    let mut batch = AppendBatch::default();
+    // The end of a lite topic releases its unread messages, so a full disk accepts the record.
+    let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
     topic.append_to(&mut batch, log.node.wall(), &ends.encode(), lite::MARK)?;
     Ok(batch)
 }

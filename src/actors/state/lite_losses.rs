@@ -97,7 +97,7 @@ impl Tables {
 
     /// The lite topics in which `group` has unfinished messages, each with the first such offset. Ignores those that
     /// the group has neither received from nor subscribed to.
-    fn unfinished<'a>(
+    pub(super) fn unfinished<'a>(
         &self,
         group: &GroupView,
         incarnations: impl Iterator<Item = &'a IncarnationView>,

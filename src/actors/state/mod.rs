@@ -12,6 +12,7 @@
 
 mod accounts;
 mod unread;
+mod unread_lite;
 mod change_record;
 mod cold_reads;
 mod flusher;
@@ -56,3 +57,4 @@ pub(crate) use settings::Settings;
 pub(crate) use shared_offsets::SharedOffsets;
 pub(crate) use tables::{LoadedTables, Tables};
 pub(crate) use throttles::{Place, Portion, Throttles};
+pub(crate) use unread_lite::UnreadLite;

@@ -22,7 +22,7 @@ impl Tables {
         let mut hold = |topic: &str, id: i32, offset: i64, waiter: &Waiter| {
             let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(topic, id)) else { return };
             let from = QueueOffset(offset as u64);
-            let key = (Arc::clone(queue.topic()), queue.id(), matches!(waiter, Waiter::Group(_)));
+            let key = (Arc::clone(queue.topic()), queue.id(), matches!(waiter, Waiter::Group(_) | Waiter::Paused(_)));
             if from < queue.stored_end() && furthest.get(&key).is_none_or(|known| from < known.from) {
                 furthest.insert(key, Unread { queue, from, waiter: waiter.clone() });
             }
@@ -63,18 +63,20 @@ impl Tables {
         unread
     }
 
-    /// The topics in which a group waits for messages that have left the local log.
-    pub(crate) fn unread_in_bucket(&self, store: &Store) -> BTreeSet<Arc<str>> {
+    /// The queues in which a group waits for messages that have left the local log.
+    pub(crate) fn unread_in_bucket(&self, store: &Store) -> Vec<Unread> {
         let is_behind =
             |it: &Unread| it.waiter.group().is_some() && it.from.max(store.oldest(&it.queue)) < it.queue.min();
-        self.unread(store).into_iter().filter(is_behind).map(|it| Arc::clone(it.queue.topic())).collect()
+        self.unread(store).into_iter().filter(is_behind).collect()
     }
 
-    fn waiter(&self, view: &GroupView) -> Waiter {
+    pub(super) fn waiter(&self, view: &GroupView) -> Waiter {
         let reserved_ms = self.node.settings().config.file_reserved_time.saturating_mul(3_600_000);
         let group = Arc::clone(view.name());
-        let is_in_use = view.limit().is_paused
-            || view.bounded_idle_ms(self.node.wall(), self.node.now()) < reserved_ms
+        if view.limit().is_paused {
+            return Waiter::Paused(group);
+        }
+        let is_in_use = view.bounded_idle_ms(self.node.wall(), self.node.now()) < reserved_ms
             || self.clients().consumers.has_members(&group);
         if is_in_use { Waiter::Group(group) } else { Waiter::Abandoned(group) }
     }

@@ -73,10 +73,11 @@ pub async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<Vec<DeadLet
             let row = rows
                 .entry(group.to_owned())
                 .or_insert_with(|| DeadLetterQueue { group: group.to_owned(), ..Default::default() });
-            *row.messages.get_or_insert(0) += ends.max_offset - ends.min_offset;
+            *row.messages.get_or_insert(0) +=
+                [State::Open, State::Redriven, State::Discarded].map(|state| dead.count(state)).iter().sum::<i64>();
             *row.new.get_or_insert(0) += dead.count(State::Open);
             *row.discarded.get_or_insert(0) += dead.count(State::Discarded);
-            row.newest = row.newest.max(known_time(ends.last_update_timestamp));
+            row.newest = row.newest.max(dead.newest(known_time(ends.last_update_timestamp)));
         }
     }
     if let Some(first) = denied.first() {

@@ -15,8 +15,9 @@ use crate::admin::messages::range::Range;
 use crate::admin::unfinished::Progress;
 use crate::admin::{Cluster, Failure};
 use crate::client::{Error, MessageQueue, Received};
+use crate::env::Millis;
 pub use crate::proto::body::dead_letters::State;
-use crate::proto::body::dead_letters::{StateChange, States};
+use crate::proto::body::dead_letters::{DEAD_LETTER_MS, StateChange, States};
 use crate::proto::message::names::marks_topic;
 use crate::proto::message::system::TOOLS_GROUP;
 use crate::proto::remoting::response;
@@ -79,6 +80,17 @@ impl DeadQueue {
 
     pub fn state_of(&self, offset: i64) -> Option<State> {
         self.states.by_offset.get(&offset).copied()
+    }
+
+    /// When `letter` became a dead letter. The store time of a rolled one is that of its copy.
+    pub fn time_of(&self, letter: &Received) -> Millis {
+        let first = letter.property(DEAD_LETTER_MS).filter(|_| self.states.copies.contains(&letter.offset));
+        first.and_then(|ms| ms.parse().ok()).map_or(letter.stored_at, Millis)
+    }
+
+    /// When the newest letter became one, given the store time of the queue's last message.
+    pub fn newest(&self, last_stored: Option<Millis>) -> Option<Millis> {
+        self.states.newest_before_copies().or(last_stored)
     }
 
     /// The offsets of the letters in these states, in order.

@@ -45,14 +45,12 @@ impl Letters {
             cluster.progress("reading dead letters", ranges.iter().map(|range| range.len() as u64).sum());
         let mut merge = Merge::all(cluster, topic, ranges).await?;
         let mut read = 0;
-        while let Some(letter) = merge.next().await? {
+        while let Some(mut letter) = merge.next().await? {
             read += 1;
             progress(read);
-            let state = self
-                .queues
-                .iter()
-                .find(|dead| dead.queue == *letter.queue)
-                .and_then(|dead| dead.state_of(letter.offset));
+            let Some(dead) = self.queues.iter().find(|dead| dead.queue == *letter.queue) else { continue };
+            letter.stored_at = dead.time_of(&letter);
+            let state = dead.state_of(letter.offset);
             let Some(state) = state.filter(|state| states.contains(state) && self.filter.fits(&letter)) else {
                 continue;
             };

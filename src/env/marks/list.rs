@@ -324,6 +324,8 @@ pub const MARKS: &[&str] = &[
     "retention gave up waiting messages that a full disk could not move",
     "a message in a delay level held its segment",
     "an open half message held its segment",
+    "open dead letters were rolled",
+    "given-up transactions were rolled",
     "a full slave copied a record that makes room",
     "an unfit master began to hand over",
     "a full master stayed because the set needed it",

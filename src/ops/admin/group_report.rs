@@ -8,6 +8,7 @@ use super::lite::without_subscriber;
 use super::progress::{Progress, Wanted, progress_of, stored_at};
 use super::retries::RetryCounter;
 use super::unreadable;
+use crate::actors::broker::delayed::new_letters;
 use crate::actors::state::{Log, Node, Peers, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
@@ -116,7 +117,8 @@ impl GroupReporter<'_> {
         report.held_by_rate_ms = tables.throttles.held_ms(group).map(|ms| ms as i64);
         report.finishing = self.finishing(group, &all, &members);
         for dead in log.store.queues_of(&names::dlq_topic(group)) {
-            report.new_dead_letters += self.arrivals(&dead, LATELY_MS)? as i64;
+            let arrivals = self.arrivals(&dead, LATELY_MS)?;
+            report.new_dead_letters += new_letters(log, tables, group, &dead, arrivals).map_err(unreadable)?;
         }
         if !node.role.is_slave() {
             let waiting = self.retries.count(node, log, tables, Some(group));

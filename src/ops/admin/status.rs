@@ -132,9 +132,7 @@ impl Status<'_> {
                 health.warnings.push(warning);
             }
             health.warnings.extend(half_messages.given_up.warning());
-            health
-                .warnings
-                .extend(log.store.holds.blockers().iter().map(|it| format!("the disk is filling, and {it}")));
+            health.warnings.extend(log.store.holds.warnings());
             health.warnings.extend(crate::ops::misses::warnings(self.tables));
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {

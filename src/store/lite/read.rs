@@ -69,14 +69,19 @@ impl Store {
     }
 
     /// A lite topic's first offset from `from` on that retention has not deleted. It may block on reading index files.
-    pub(crate) fn first_lite_offset(&self, incarnation: u64, mut from: u64) -> io::Result<u64> {
+    pub(crate) fn first_lite_offset(&self, incarnation: u64, from: u64) -> io::Result<u64> {
+        Ok(self.first_lite_message(incarnation, from)?.0)
+    }
+
+    /// Like [`Store::first_lite_offset`], with the position of the message if there is one.
+    pub(crate) fn first_lite_message(&self, incarnation: u64, mut from: u64) -> io::Result<(u64, Option<u64>)> {
         loop {
             let request = LiteReadRequest { incarnation, from, to: u64::MAX, messages_max: 1, bytes_max: 0 };
             let (entries, end) = self.lite_entries(Wait::ForDevice, request)?;
             match entries.first() {
                 Some(entry) if entry.position < self.log.min() => from = entry.offset + 1,
-                Some(entry) => return Ok(entry.offset),
-                None => return Ok(end.max(from)),
+                Some(entry) => return Ok((entry.offset, Some(entry.position))),
+                None => return Ok((end.max(from), None)),
             }
         }
     }

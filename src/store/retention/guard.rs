@@ -21,6 +21,12 @@ pub struct Segment {
     pub modified: Millis,
 }
 
+impl Segment {
+    pub(crate) fn end(&self) -> PhysicalOffset {
+        PhysicalOffset(self.base.0 + self.len)
+    }
+}
+
 /// The input to one pass of retention: the time, the disk usage and the segments.
 #[derive(Clone, Copy, Debug)]
 pub struct Observation<'a> {

@@ -5,8 +5,10 @@
 
 mod guard;
 mod owed;
+mod parked;
 mod policy;
 
 pub use guard::{DeleteReason, DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment, used_percent};
 pub(crate) use owed::{Hold, Waiter, first_kept};
+pub(crate) use parked::Parked;
 pub use policy::{RetentionPolicy, RetentionSettings, RetentionWarning, local_hour};

@@ -3,7 +3,8 @@
 //! | who waits | its segment may be deleted |
 //! | --- | --- |
 //! | a consumer group | never |
-//! | an abandoned group, or an operator, for a miss, an open dead letter or a given-up transaction | once it has expired, and the disk needs the room |
+//! | an abandoned group, or an operator, for a miss | once it has expired, and the disk needs the room |
+//! | an operator, for a [parked](super::parked) message, or the broker, for a delayed, timed or half one | once the message is written again |
 //! | the first group of a topic that has none | once it has expired |
 //! | nobody, but the topic's `reserve.time` lasts | never |
 
@@ -18,12 +19,15 @@ use crate::proto::PhysicalOffset;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Waiter {
     Group(Arc<str>),
+    Paused(Arc<str>),
     /// A group that is not paused, and has had no member for `fileReservedTime`.
     Abandoned(Arc<str>),
     /// A group that cannot get the messages by itself: their queue is removed, or their send-back was refused.
     Missing(Arc<str>),
     DeadLetters,
     GivenUpTransactions,
+    /// The broker itself, which has yet to deliver or decide the messages.
+    Broker,
     /// No group has a position in the topic. It may be yet to come, or broadcast.
     AnyReader,
     /// The topic's `reserve.time` covers the messages.
@@ -36,12 +40,31 @@ pub(crate) struct Hold {
     pub position: PhysicalOffset,
     pub topic: Arc<str>,
     pub waiter: Waiter,
+    /// Whether the message is in a lite topic of the parent `topic`.
+    pub is_lite: bool,
+}
+
+impl Hold {
+    pub(crate) fn new(position: PhysicalOffset, topic: Arc<str>, waiter: Waiter) -> Hold {
+        Hold { position, topic, waiter, is_lite: false }
+    }
+
+    /// The warning for a hold of an abandoned group in the bucket, which has no limit that would end it.
+    pub(crate) fn bucket_warning(group: &str, topic: &str) -> String {
+        let (group, topic) = (word(group), word(topic));
+        format!(
+            "the bucket keeps expired messages of {topic} for group {group}, which nobody uses; let it catch up, or drop \
+             them with `metaq group forget {group} {topic}`"
+        )
+    }
 }
 
 impl Waiter {
     pub(crate) fn group(&self) -> Option<&str> {
         match self {
-            Waiter::Group(group) | Waiter::Abandoned(group) | Waiter::Missing(group) => Some(group),
+            Waiter::Group(group) | Waiter::Paused(group) | Waiter::Abandoned(group) | Waiter::Missing(group) => {
+                Some(group)
+            }
             _ => None,
         }
     }
@@ -49,10 +72,9 @@ impl Waiter {
     /// Whether it keeps a segment. `is_needed` says that the disk is at its limit unless that segment goes.
     fn keeps(&self, is_expired: bool, is_needed: bool) -> bool {
         match self {
-            Waiter::Group(_) | Waiter::ReserveTime => true,
-            Waiter::Abandoned(_) | Waiter::Missing(_) | Waiter::DeadLetters | Waiter::GivenUpTransactions => {
-                !is_expired || !is_needed
-            }
+            Waiter::Group(_) | Waiter::Paused(_) | Waiter::ReserveTime => true,
+            Waiter::DeadLetters | Waiter::GivenUpTransactions | Waiter::Broker => true,
+            Waiter::Abandoned(_) | Waiter::Missing(_) => !is_expired || !is_needed,
             Waiter::AnyReader => !is_expired,
         }
     }
@@ -68,7 +90,7 @@ pub(crate) fn first_kept<'a>(
 ) -> Option<(usize, Vec<&'a Hold>)> {
     segments.iter().enumerate().find_map(|(index, segment)| {
         // A hold that an earlier segment has outlived stands for the later messages of its queue too.
-        let reached = holds.iter().filter(|hold| hold.position.0 < segment.base.0 + segment.len);
+        let reached = holds.iter().filter(|hold| hold.position < segment.end());
         let mut keeping =
             Vec::from_iter(reached.filter(|it| it.waiter.keeps(segment.modified <= expired_by, index < needed)));
         keeping.sort_by_key(|hold| (hold.waiter.group().is_none(), hold.waiter.group(), &*hold.topic));
@@ -77,17 +99,31 @@ pub(crate) fn first_kept<'a>(
     })
 }
 
+/// Quotes a name for a shell. Of the characters that a name may have, only `|` means something there.
+fn word(name: &str) -> String {
+    if name.contains('|') { format!("'{name}'") } else { name.to_owned() }
+}
+
 /// Says why the oldest segment stays, and how to free it.
 impl fmt::Display for Hold {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Of the characters that a name may have, only this one means something to a shell.
-        let word = |name: &str| if name.contains('|') { format!("'{name}'") } else { name.to_owned() };
         let topic = word(&self.topic);
+        let drop = |group: &str| match self.is_lite {
+            true => format!("metaq topic update {topic} --attribute lite.topic.expiration=MINUTES"),
+            false => format!("metaq group reset {} {topic} --to end", word(group)),
+        };
         match &self.waiter {
             Waiter::Group(group) | Waiter::Abandoned(group) => write!(
                 out,
-                "retention keeps what group {group} has not consumed of {topic}; let it catch up, or drop that with \
-                 `metaq group reset {group} {topic} --to end`",
+                "retention keeps what group {} has not consumed of {topic}; let it catch up, or drop that with `{}`",
+                word(group),
+                drop(group)
+            ),
+            Waiter::Paused(group) => write!(
+                out,
+                "retention keeps what group {group} has not consumed of {topic}; it is paused: run \
+                 `metaq group resume {group}`, or drop that with `{}`",
+                drop(group),
                 group = word(group)
             ),
             Waiter::Missing(group) => write!(
@@ -105,6 +141,11 @@ impl fmt::Display for Hold {
                 out,
                 "retention keeps given-up transactions; decide those of `metaq txn list` while sends work, or drop them with \
                  `keepUnreadMessages=false`"
+            ),
+            Waiter::Broker => write!(
+                out,
+                "retention keeps the waiting messages in {topic}, which it cannot write again yet; free or add disk space, \
+                 and see the broker's log"
             ),
             Waiter::AnyReader => write!(
                 out,
@@ -128,7 +169,7 @@ mod tests {
     fn kept(waiter: &Waiter, needed: usize) -> Option<usize> {
         let segments =
             [0, 1, 2, 3, 4].map(|n| Segment { base: PhysicalOffset(n * 10), len: 10, modified: Millis(n as i64) });
-        let hold = Hold { position: PhysicalOffset(10), topic: "T".into(), waiter: waiter.clone() };
+        let hold = Hold::new(PhysicalOffset(10), "T".into(), waiter.clone());
         first_kept(&[hold], &segments, Millis(2), needed).map(|(index, _)| index)
     }
 
@@ -138,7 +179,11 @@ mod tests {
             (Waiter::Group("g".into()), [1, 1, 1]),
             (Waiter::ReserveTime, [1, 1, 1]),
             (Waiter::Abandoned("g".into()), [1, 2, 3]),
-            (Waiter::DeadLetters, [1, 2, 3]),
+            (Waiter::Paused("g".into()), [1, 1, 1]),
+            (Waiter::DeadLetters, [1, 1, 1]),
+            (Waiter::GivenUpTransactions, [1, 1, 1]),
+            (Waiter::Broker, [1, 1, 1]),
+            (Waiter::Missing("g".into()), [1, 2, 3]),
             (Waiter::AnyReader, [3, 3, 3]),
         ] {
             assert_eq!([0, 2, 5].map(|needed| kept(&waiter, needed)), expected.map(Some), "{waiter:?}");
@@ -147,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_command_that_frees_the_disk_can_be_pasted() {
-        let hold = Hold { position: PhysicalOffset(0), topic: "a|b".into(), waiter: Waiter::Group("g".into()) };
+        let hold = Hold::new(PhysicalOffset(0), "a|b".into(), Waiter::Group("g".into()));
         assert!(hold.to_string().ends_with("`metaq group reset g 'a|b' --to end`"), "{hold}");
     }
 }

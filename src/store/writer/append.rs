@@ -142,7 +142,7 @@ impl LogWriter {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
         let reserve = active.end() - self.store.segment_size() / 16;
         self.position + batch.bytes.len() as u64 > reserve
-            && (self.store.kept_from() < active.base() || self.store.tier.has_bucket())
+            && (self.store.kept_from() < active.base() || self.store.tier.has_bucket() || self.store.holds.may_roll())
     }
 
     /// Whether `size` more bytes, and an end-of-segment marker after them, fit the active segment.

@@ -1,15 +1,17 @@
 //! Retention keeps the messages that somebody waits for (INV-RET-3).
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::Embedded;
-use metaq::env::Space;
+use metaq::env::{Env, Space};
 use metaq::proto::body::{ConsumerData, MessageModel};
-use metaq::proto::remoting::response;
+use metaq::proto::remoting::{Command, Language, request, response};
+use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::store::support::{Faults, failing_world};
-use crate::support::{Client, Tools, eventually, heartbeat_of};
+use crate::support::{Client, Tools, commit_offset, eventually, heartbeat_of, lite, send_command};
 
 /// Each segment has expired once the next one begins, and is due for deletion in every hour.
 const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=100\n\
@@ -17,6 +19,8 @@ const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\nc
 
 struct Scene {
     cluster: Embedded,
+    env: Env,
+    settings: String,
     faults: std::sync::Arc<Faults>,
     data: TempDir,
 }
@@ -24,21 +28,39 @@ struct Scene {
 impl Scene {
     /// Runs the commands `lines`, and then fills some segments with another topic.
     async fn after(lines: &[&str]) -> Scene {
+        Scene::with("", lines).await.aged().await
+    }
+
+    /// Runs the commands `lines` at a broker with further `settings`.
+    async fn with(settings: &str, lines: &[&str]) -> Scene {
         let (env, faults) = failing_world();
         let data = TempDir::new().unwrap();
         *faults.space.lock().unwrap() = Some(Space { total: 100 << 30, available: 90 << 30 });
-        let cluster = Embedded::start(&env, data.path(), KEEP_NOTHING).await.unwrap();
-        let scene = Scene { cluster, faults, data };
+        let settings = format!("{KEEP_NOTHING}{settings}");
+        let cluster = Embedded::start(&env, data.path(), &settings).await.unwrap();
+        let scene = Scene { cluster, env, settings, faults, data };
         for line in lines {
             scene.done(line).await;
         }
+        scene
+    }
+
+    /// Fills some segments with another topic.
+    async fn aged(self) -> Scene {
         for _ in 0..3 {
-            scene.done(&format!("send Filler --compress none {}", "x".repeat(40_000))).await;
+            self.done(&format!("send Filler --compress none {}", "x".repeat(40_000))).await;
         }
         // A restart syncs the queues, which a deletion waits for.
-        let Scene { cluster, faults, data } = scene;
-        cluster.stop().await.unwrap();
-        Scene { cluster: Embedded::start(&env, data.path(), KEEP_NOTHING).await.unwrap(), faults, data }
+        self.cluster.stop().await.unwrap();
+        Scene { cluster: Embedded::start(&self.env, self.data.path(), &self.settings).await.unwrap(), ..self }
+    }
+
+    async fn json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.done(&format!("{line} --json")).await).unwrap()
+    }
+
+    async fn wait_health(&self, words: &str) {
+        eventually(async || self.tools().run_async("cluster health").await.says(words)).await;
     }
 
     fn tools(&self) -> Tools {
@@ -73,6 +95,8 @@ impl Scene {
     }
 }
 
+const HALF: [(&str, &str); 3] = [("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "A1")];
+const DEAD: [&str; 2] = ["group create g", "topic create %DLQ%g -q 1"];
 const OWED: [&str; 4] = ["topic create T -q 1", "group create g", "group reset g T --to begin --yes", "send T unread"];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -81,6 +105,7 @@ async fn health_and_a_refused_send_name_the_group_that_holds_the_disk_and_the_wa
     let way_out = "metaq group reset g T --to end";
     scene.fill_to(80);
     eventually(async || scene.tools().run_async("cluster health").await.says(way_out)).await;
+    scene.wait_health("it is paused: run `metaq group resume g`").await;
     scene.fill_to(95);
     eventually(async || scene.tools().run_async("send Filler more").await.says(way_out)).await;
     assert_eq!(scene.done("tail T --from begin --format {body}").await.trim(), "unread");
@@ -121,11 +146,134 @@ async fn unread_messages_expire_once_that_is_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_letter_outlives_its_time_until_it_is_discarded() {
-    let scene = Scene::after(&["group create g", "topic create %DLQ%g -q 1", "send %DLQ%g letter"]).await;
-    scene.assert_kept().await;
-    scene.done("dlq discard g --yes").await;
+async fn an_open_dead_letter_outlives_its_segment_and_is_listed_as_before() {
+    let letters = ["send %DLQ%g first -p RETRY_TOPIC=T", "send %DLQ%g second -p RETRY_TOPIC=T", "send %DLQ%g third"];
+    let scene = Scene::with("", &[&DEAD[..], &letters, &["dlq discard g --contains third --yes"]].concat()).await;
+    let shown = async |scene: &Scene| scene.done("dlq show g --format {id},{stored},{state},{body}").await;
+    let (before, listed) = (shown(&scene).await, scene.json("dlq list").await);
+    let scene = scene.aged().await;
     scene.wait_deleted().await;
+
+    assert_eq!(shown(&scene).await, before);
+    let row = &scene.json("dlq list").await[0];
+    assert_eq!([&row["messages"], &row["new"], &row["discarded"]], [2, 2, 0]);
+    assert_eq!(row["newest"], listed[0]["newest"]);
+    assert!(!scene.tools().run_async("group explain g").await.says("dead letter"), "a copy is no new letter");
+    scene.done("dlq redrive g --contains first --yes").await;
+    assert_eq!(scene.done("tail %RETRY%g --from begin --format {body}").await.trim(), "first");
+    scene.done("dlq discard g --state open --yes").await;
+    assert_eq!(scene.json("dlq list").await[0]["new"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dead_letters_that_fill_the_log_are_held_and_named_and_not_rewritten() {
+    let scene = Scene::with("", &DEAD).await;
+    let client = scene.client().await;
+    for _ in 0..6 {
+        client.send("%DLQ%g", &"x".repeat(30_000), &[]).await;
+    }
+    let scene = scene.aged().await;
+    scene.fill_to(95);
+    let way_out = "metaq topic delete %DLQ%g";
+    eventually(async || scene.tools().run_async("send Filler more").await.says(way_out)).await;
+    let offsets = async || scene.done("dlq show g --format {offset}").await;
+    let before = offsets().await;
+    scene.assert_kept().await;
+    assert_eq!((before.lines().count(), &before), (6, &offsets().await));
+    scene.done("topic delete %DLQ%g --yes").await;
+    scene.wait_deleted().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_given_up_transaction_outlives_its_segment_on_a_full_disk_and_can_be_committed() {
+    let settings = "transactionCheckMax=0\ntransactionTimeOut=0\ntransactionCheckInterval=100\n";
+    let scene = Scene::with(settings, &[&OWED[..], &["group pause g", "topic create Paid -q 1"]].concat()).await;
+    scene.client().await.send("Paid", "undecided", &HALF).await;
+    eventually(async || scene.done("txn list").await.contains("given up")).await;
+    let scene = scene.aged().await;
+    scene.fill_to(95);
+    scene.wait_health("what group g has").await;
+    scene.done("group reset g T --to end --yes").await;
+    scene.wait_deleted().await;
+
+    assert_eq!(scene.done("txn list --format {id},{state}").await.trim(), "A1,given up");
+    scene.fill_to(50);
+    scene.wait_health("given up, and are undecided: 1;").await;
+    scene.done("cluster config set broker-a transactionTimeOut=600000").await;
+    eventually(async || scene.tools().run_async("txn commit A1 --yes").await.code == Some(0)).await;
+    assert_eq!(scene.done("tail Paid --from begin --format {body}").await.trim(), "undecided");
+    assert_eq!(scene.json("txn list").await, serde_json::json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_waiting_message_that_a_full_disk_cannot_move_stays_and_is_named() {
+    for (properties, topic, listing) in [
+        (&[("DELAY", "18")][..], "SCHEDULE_TOPIC_XXXX", "message waiting T"),
+        (&HALF[..], "RMQ_SYS_TRANS_HALF_TOPIC", "txn list"),
+    ] {
+        let scene = Scene::with("", &[&OWED[..], &["group pause g"]].concat()).await;
+        scene.client().await.send("T", &"x".repeat(30_000), properties).await;
+        let scene = scene.aged().await;
+        scene.faults.allocations_fail.store(true, Ordering::Relaxed);
+        // A segment may have been prepared already.
+        let client = scene.client().await;
+        for _ in 0..4 {
+            client.ask(send_command("Filler", &"x".repeat(40_000), &[])).await;
+        }
+        scene.fill_to(95);
+        scene.done("group reset g T --to end --yes").await;
+        scene.wait_health(&format!("the waiting messages in {topic}")).await;
+        // The delay levels try to move it within a second.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        scene.assert_kept().await;
+
+        assert_eq!(scene.done(&format!("{listing} --format {{id}}")).await.lines().count(), 1, "{topic}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_whose_send_back_was_refused_is_kept_until_its_miss_is_dismissed() {
+    let scene = Scene::with("", &[&OWED[..], &["topic create %RETRY%g -q 1 --perm r"]].concat()).await;
+    let client = scene.client().await;
+    let failed = client.wait_messages("g", "T", 0).await.remove(0);
+    // This client goes on after a refusal.
+    let send_back = Command { language: Language::Cpp, ..Command::request(request::CONSUMER_SEND_MSG_BACK) };
+    let send_back = send_back.with("group", "g").with("offset", &failed.position.to_string()).with("delayLevel", "0");
+    assert_ne!(client.ask(send_back).await.code, response::SUCCESS);
+    let mut commit = commit_offset("g", 1);
+    commit.ext.set("topic", "T");
+    client.get(commit).await;
+    let scene = scene.aged().await;
+    assert!(scene.done("group lag g --format {topic},{lag}").await.lines().any(|line| line == "T,0"));
+    scene.assert_kept().await;
+    scene.done("group missed g --dismiss --yes").await;
+    scene.wait_deleted().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lite_groups_message_is_kept_and_named_until_it_is_acknowledged() {
+    let lines = ["topic create Chat -q 1 --type lite", "group create web --lite Chat"];
+    let scene =
+        Scene::with("", &[&lines[..], &["send Chat done --lite a", "send Chat unread --lite a"]].concat()).await;
+    let finish = async |scene: &Scene, offset| {
+        let client = scene.client().await;
+        client.get(lite::subscribe("web", "PARTIAL_ADD", &["a"])).await;
+        let received = client.get(lite::receive("web", 1)).await;
+        client.get(lite::ack("web", "a", offset, &received)).await;
+    };
+    finish(&scene, 0).await;
+    scene.done("group pause web").await;
+    let scene = scene.aged().await;
+    scene.fill_to(95);
+    scene.wait_health("metaq topic update Chat --attribute lite.topic.expiration=MINUTES").await;
+    scene.assert_kept().await;
+
+    scene.fill_to(50);
+    scene.done("group resume web").await;
+    scene.assert_kept().await;
+    finish(&scene, 1).await;
+    scene.wait_deleted().await;
+    assert!(!scene.done("group missed web").await.contains("retention"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -346,3 +346,26 @@ async fn a_check_outlasts_a_short_fault() {
     server.done("tier check --deep");
     fault.join().unwrap();
 }
+
+#[tokio::test]
+async fn the_bucket_keeps_open_dead_letters_and_names_a_group_that_nobody_uses() {
+    let site = Site::with_folder();
+    let settings = ["tieredStoreFileReservedTime=0"];
+    let server = site.start(&settings);
+    for line in ["topic create T -q 1", "group create g", "group reset g T --to begin --yes", "send T unread"] {
+        server.done(line);
+    }
+    server.done("topic create %DLQ%g -q 1");
+    server.done("send %DLQ%g letter");
+    let client = server.client().await;
+    client.get(create_topic("Orders", 1, "")).await;
+    fill(&client, "Orders").await;
+    let server = site.aged(server, &settings);
+
+    server.until("cluster health", |ran| ran.says("group g, which nobody uses") && ran.says("metaq group forget g T"));
+    server.until("dlq show g --format {offset},{body}", |ran| ran.out == "1,letter\n");
+    assert_eq!(server.done("tail T --from begin --format {body}"), "unread\n");
+    server.done("group forget g T --yes");
+    server.until("cluster health", |ran| !ran.says("nobody uses"));
+    assert_eq!(server.json("dlq list")[0]["new"], 1);
+}

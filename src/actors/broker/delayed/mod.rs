@@ -4,7 +4,8 @@
 //! It sleeps until the next message is due. For a level with no pending message it waits on the queue, like a long
 //! poll, so an idle broker does not wake up.
 //!
-//! If retention wants to delete the segment of a pending message, the message moves to the `TimerActor`.
+//! If retention wants to delete the segment of a pending message, the message moves to the `TimerActor`. Between its
+//! deliveries, the actor also rolls the open dead letters out of such segments.
 
 mod catch_up;
 mod open_letters;
@@ -17,6 +18,8 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
+pub(crate) use self::open_letters::new_letters;
+use self::open_letters::{Roller, dead_queues};
 use super::deliveries::{Deliveries, Outcome};
 use super::flushed_progress::{FlushedProgress, safe_end};
 use crate::actors::address::Address;
@@ -34,7 +37,7 @@ use crate::maps::CollectMap;
 use crate::proto::body::DelayOffsetSerializeWrapper;
 use crate::proto::message::{DelayLevels, RecordView, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::{ConsumeQueue, Store, StoreError};
+use crate::store::{ConsumeQueue, Store, StoreError, Trouble};
 
 /// The pause before retrying a save of the delay levels' progress. A save is retried if it failed, or if the messages
 /// that were delivered to their real topics were not durable yet.
@@ -60,6 +63,10 @@ pub enum DelayMessage {
         /// The delay level of the stored message.
         level: i32,
     },
+    /// Retention waits for copies: begins to roll the open dead letters that are in its way.
+    Blocking,
+    /// Rolls the next batch of those dead letters.
+    RollLetters,
     /// Saves each level's progress to `delayOffset.json`, if the delivered messages are durable.
     Save,
     /// Stops delivering, and saves the progress.
@@ -116,6 +123,9 @@ pub struct State {
     has_caught_up: bool,
     stopped: bool,
     deliveries: Deliveries,
+    /// The dead-letter queues that the running roll has yet to finish, each with its group.
+    unrolled: Vec<(String, Arc<ConsumeQueue>)>,
+    rolling: Trouble,
 }
 
 /// Builds the scheduler from the saved progress of each delay level, corrected to the offsets that the store holds.
@@ -205,11 +215,15 @@ impl Actor for DelayActor {
     ) -> Result<Self::State, ActorProcessingErr> {
         let DelayArguments { node, log, tables, file } = arguments;
         promises::register(&node, &log, &tables);
+        let actor = myself.clone();
+        log.store.holds.on_blocking(Box::new(move || drop(actor.cast(DelayMessage::Blocking))));
         myself.cast(DelayMessage::Wake { at: node.now() })?;
         // `restored` may have corrected the progress to fit the queues. Save it even if nothing is delivered.
         myself.cast(DelayMessage::Save)?;
         let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
+            unrolled: Vec::new(),
+            rolling: Trouble::default(),
             node,
             log,
             tables,
@@ -253,6 +267,12 @@ impl State {
                 self.parked.remove(&level);
                 self.round(&myself).await;
             }
+            DelayMessage::Blocking if self.unrolled.is_empty() => {
+                self.unrolled = dead_queues(&self.log);
+                self.roll_letters(&myself).await;
+            }
+            DelayMessage::Blocking => {}
+            DelayMessage::RollLetters => self.roll_letters(&myself).await,
             DelayMessage::Save => {
                 self.save_armed = false;
                 self.save(&myself).await;
@@ -284,6 +304,24 @@ impl State {
             self.arm_save(myself, self.save_every());
         }
         self.arm(myself);
+    }
+
+    /// Rolls one batch of dead letters. The next goes through the mailbox, so that due messages need not wait for all.
+    async fn roll_letters(&mut self, myself: &ActorRef<DelayMessage>) {
+        let below = self.log.store.holds.roll_below();
+        if self.node.role.is_slave() || below <= self.log.store.min() {
+            self.unrolled.clear();
+        }
+        let Some((group, queue)) = self.unrolled.last() else { return };
+        let rolled = Roller { node: &self.node, log: &self.log, tables: &self.tables, group, queue }.step(below).await;
+        self.rolling.note("roll dead letters", &rolled);
+        // After an error, the next pass of retention asks again.
+        if !matches!(rolled, Ok(true)) {
+            self.unrolled.pop();
+        }
+        if !self.unrolled.is_empty() {
+            let _ = myself.cast(DelayMessage::RollLetters);
+        }
     }
 
     /// Adds the deliveries to the progress that the log has beyond it.

@@ -1,57 +1,233 @@
-//! Finds the dead letters that are neither redriven nor discarded, so that retention keeps them.
+//! Keeps the dead letters that are neither redriven nor discarded: lists them for retention, and *rolls* them out of the
+//! segments that it wants (INV-RET-4).
+//!
+//! A roll appends copies to the letters' own queue, and then a [mark](Roll) that replaces the originals by them. A crash
+//! between the two leaves both open.
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use crate::actors::broker::restore;
-use crate::actors::state::{Log, Tables};
-use crate::proto::QueueOffset;
-use crate::proto::body::dead_letters::States;
+use anyhow::{Context, Result};
+
+use crate::actors::broker::parked::{self, entry_at};
+use crate::actors::broker::restore::{self, Unmoved};
+use crate::actors::log_writer::Durability;
+use crate::actors::state::{Log, Node, Tables};
+use crate::env::{Millis, Point, pause_point};
+use crate::proto::body::dead_letters::{DEAD_LETTER_MS, Roll, States};
 use crate::proto::message::names::{group_of_dlq_topic, marks_topic};
+use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::system::TOOLS_GROUP;
-use crate::store::holds::Unread;
-use crate::store::retention::Waiter;
-use crate::store::{ConsumeQueue, StoreError};
+use crate::proto::message::{NewRecord, RecordView, encode_record};
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::retention::{Parked, Waiter};
+use crate::store::{AppendBatch, ConsumeQueue, StoreError, SystemTopic, TagsCode};
 
-/// The most marks that are read for one queue. With more, all its letters count as open.
-const MARKS_MAX: u64 = 10_000;
+/// The most bytes that a roll writes for a letter beside its record: a property, and its part of the mark.
+const ROLL_BYTES: u64 = 64;
+const EVERYTHING: PhysicalOffset = PhysicalOffset(u64::MAX);
 
-/// The first open letter of each dead-letter queue.
-pub(super) fn open_letters(log: &Log, tables: &Tables) -> Vec<Unread> {
-    let mut open = Vec::new();
-    for topic in log.store.topics() {
-        let Some(group) = group_of_dlq_topic(&topic) else { continue };
-        for queue in log.store.queues_of(&topic) {
-            let from = first_open(log, tables, group, &queue).unwrap_or(Some(QueueOffset(0)));
-            open.extend(from.map(|from| Unread { queue: Arc::clone(&queue), from, waiter: Waiter::DeadLetters }));
-        }
-    }
-    open
+/// A dead-letter queue with the states of its letters.
+struct Letters {
+    states: States,
+    /// The offset in the marks' queue up to which `states` is read.
+    marks_end: QueueOffset,
 }
 
-fn first_open(
+/// Adds the open letters to `parked`. Only the marks below `safe` count, which no crash or election takes back.
+pub(super) fn add_open(
+    parked: &mut Parked,
+    log: &Log,
+    tables: &Tables,
+    safe: PhysicalOffset,
+) -> Result<(), StoreError> {
+    for (group, queue) in dead_queues(log) {
+        let open = Vec::from_iter(Letters::read(log, tables, &group, &queue, safe)?.open());
+        parked::add(parked, (log, &queue), &open, Waiter::DeadLetters, |size| size + ROLL_BYTES)?;
+    }
+    Ok(())
+}
+
+/// How many of the last `count` messages of a group's dead-letter queue are new letters, and no copies.
+pub(crate) fn new_letters(
     log: &Log,
     tables: &Tables,
     group: &str,
     queue: &ConsumeQueue,
-) -> Result<Option<QueueOffset>, StoreError> {
-    let mut letters = Vec::new();
-    log.store.entries_unconfirmed_too(queue, queue.min(), 1, &mut letters)?;
-    let Some((_, oldest)) = letters.pop() else { return Ok(None) };
-    let id = queue.id() as i32;
-    let redriven_to = tables.offsets().committed_offset(TOOLS_GROUP, queue.topic(), id).unwrap_or(0);
-    let mut states = States::new(id, queue.min().0 as i64..queue.stored_end().0 as i64, redriven_to);
+    count: u64,
+) -> Result<i64, StoreError> {
+    if count == 0 {
+        return Ok(0);
+    }
+    let end = queue.max().0 as i64;
+    let copies = Letters::read(log, tables, group, queue, EVERYTHING)?.states.copies;
+    Ok(copies.gaps(&(end - count as i64..end)).map(|new| new.end - new.start).sum())
+}
 
+/// The dead-letter queues that have messages in the log, each with its group.
+pub(super) fn dead_queues(log: &Log) -> Vec<(String, Arc<ConsumeQueue>)> {
+    let mut queues = Vec::new();
+    for topic in log.store.topics() {
+        let Some(group) = group_of_dlq_topic(&topic) else { continue };
+        let filled = log.store.queues_of(&topic).into_iter().filter(|queue| queue.min() < queue.stored_end());
+        queues.extend(filled.map(|queue| (group.to_owned(), queue)));
+    }
+    queues
+}
+
+impl Letters {
+    fn read(
+        log: &Log,
+        tables: &Tables,
+        group: &str,
+        queue: &ConsumeQueue,
+        below: PhysicalOffset,
+    ) -> Result<Letters, StoreError> {
+        let id = queue.id() as i32;
+        let marks_end = log.store.queue(&marks_topic(group), 0).map_or(QueueOffset(0), |marks| marks.stored_end());
+        let redriven_to = tables.offsets().committed_offset(TOOLS_GROUP, queue.topic(), id).unwrap_or(0);
+        let mut states = States::new(id, queue.min().0 as i64..queue.stored_end().0 as i64, redriven_to);
+        if let Some(oldest) = entry_at(log, queue, queue.min().0)? {
+            each_mark(log, group, QueueOffset(0)..marks_end, oldest.physical..below, |body| states.apply(body))?;
+        }
+        Ok(Letters { states, marks_end })
+    }
+
+    fn open(&self) -> impl Iterator<Item = Range<u64>> {
+        self.states.open().map(|offsets| offsets.start as u64..offsets.end as u64)
+    }
+}
+
+/// Visits the bodies of a group's marks that have these `offsets`, and lie `within` this part of the log.
+fn each_mark(
+    log: &Log,
+    group: &str,
+    offsets: Range<QueueOffset>,
+    within: Range<PhysicalOffset>,
+    mut visit: impl FnMut(&[u8]),
+) -> Result<(), StoreError> {
+    let Some(queue) = log.store.queue(&marks_topic(group), 0) else { return Ok(()) };
     let mut marks = Vec::new();
-    if let Some(queue) = log.store.queue(&marks_topic(group), 0)
-        && let count @ ..=MARKS_MAX = queue.max().0.saturating_sub(queue.min().0)
-    {
-        log.store.entries_unconfirmed_too(&queue, queue.min(), count as usize, &mut marks)?;
-    }
+    let count = offsets.end.0.saturating_sub(offsets.start.0) as usize;
+    log.store.entries_unconfirmed_too(&queue, offsets.start, count, &mut marks)?;
     let mut bytes = Vec::new();
-    for (_, mark) in marks.iter().filter(|(_, mark)| mark.physical > oldest.physical) {
-        // A mark that cannot be read may have opened letters again.
-        let Ok(record) = restore::read(log, mark.physical, &mut bytes) else { return Ok(Some(queue.min())) };
-        states.apply(record.body());
+    for (_, mark) in marks.iter().filter(|(_, mark)| within.start <= mark.physical && mark.end() <= within.end) {
+        match restore::read(log, mark.physical, &mut bytes) {
+            Ok(record) => visit(record.body()),
+            // The letters of a corrupt mark stay open.
+            Err(Unmoved::Ever(_)) => {}
+            Err(Unmoved::Now(error)) => return Err(error),
+        }
     }
-    Ok(states.first_open().map(|offset| QueueOffset(offset as u64)))
+    Ok(())
+}
+
+/// Rolls the letters of one queue.
+pub(super) struct Roller<'a> {
+    pub node: &'a Node,
+    pub log: &'a Log,
+    pub tables: &'a Tables,
+    pub group: &'a str,
+    pub queue: &'a Arc<ConsumeQueue>,
+}
+
+impl Roller<'_> {
+    /// Rolls one batch of the open letters below `below`. Returns whether there were any.
+    pub(super) async fn step(&self, below: PhysicalOffset) -> Result<bool> {
+        let Roller { node, log, tables, group, queue } = *self;
+        let letters = Letters::read(log, tables, group, queue, EVERYTHING)?;
+        let (batch, originals) = self.copies(&letters, below)?;
+        if originals.is_empty() {
+            return Ok(false);
+        }
+        let mut roll = Roll { queue: queue.id() as i32, rolled: Vec::new(), newest: self.newest(&letters)?.0 };
+        self.ensure_marks_topic().await?;
+        let appended = log.writer.append_at(Point::Delivery, batch).await.ok();
+        let results =
+            appended.filter(|it| it.durability != Durability::SyncFailed).context("the log has failed")?.results;
+        for (original, copy) in originals.iter().zip(&results) {
+            copy.iter().for_each(|copy| roll.add(*original as i64, copy.queue_offset.0 as i64));
+        }
+        pause_point!(node.env, Delivery);
+        if !roll.rolled.is_empty() && !queue.is_deleted() {
+            crate::sometimes!("open dead letters were rolled");
+            let offset = self.mark(&serde_json::to_vec(&roll)?).await?;
+            // A mark that a command has stored meanwhile reaches the copies only if it follows the roll's mark.
+            let mut overtaken = Vec::new();
+            let anywhere = PhysicalOffset(0)..EVERYTHING;
+            each_mark(log, group, letters.marks_end..offset, anywhere, |body| overtaken.push(body.to_vec()))?;
+            for body in overtaken {
+                self.mark(&body).await?;
+            }
+        }
+        results.into_iter().try_for_each(|copy| copy.map(drop))?;
+        Ok(true)
+    }
+
+    /// Builds a batch of copies, and lists the offsets of their originals.
+    fn copies(&self, letters: &Letters, below: PhysicalOffset) -> Result<(AppendBatch, Vec<u64>)> {
+        let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
+        let mut originals = Vec::new();
+        let mut bytes = Vec::new();
+        for offset in letters.open().flatten() {
+            let Some(entry) = entry_at(self.log, self.queue, offset)? else { continue };
+            if entry.physical >= below || parked::is_full(self.log, &batch) {
+                break;
+            }
+            let record = match restore::read_awaiting_repair(self.log, entry.physical, &mut bytes) {
+                Ok(record) => record,
+                Err(Unmoved::Ever(_)) => continue,
+                Err(Unmoved::Now(error)) => return Err(error.into()),
+            };
+            let start = batch.bytes.len();
+            self.encode_copy(&record, letters.states.copies.contains(&(offset as i64)), &mut batch.bytes)?;
+            batch.push(start, Arc::clone(self.queue), TagsCode::Fixed(entry.tags_code));
+            originals.push(offset);
+        }
+        Ok((batch, originals))
+    }
+
+    /// The first copy of a letter gets the original's store time as a property, if there is room for it.
+    fn encode_copy(&self, record: &RecordView<'_>, is_copy: bool, out: &mut Vec<u8>) -> Result<()> {
+        let text = record.properties();
+        let stored = record.store_timestamp().0.to_string();
+        let has_room = u64::from(record.total_size()) + ROLL_BYTES <= self.log.store.record_size_max()
+            && text.len() as u64 + ROLL_BYTES <= i16::MAX as u64;
+        let time = [Edit::Set(DEAD_LETTER_MS, &stored)];
+        let copy = NewRecord {
+            store_host: self.node.advertised,
+            edits: if has_room && !is_copy { &time } else { &[] },
+            ..NewRecord::copy_of(record, self.queue.topic(), &text)
+        };
+        encode_record(out, &copy)?;
+        Ok(())
+    }
+
+    /// When the queue's newest letter became one.
+    fn newest(&self, letters: &Letters) -> Result<Millis, StoreError> {
+        let last = entry_at(self.log, self.queue, self.queue.stored_end().0.saturating_sub(1))?;
+        let stored = || Some(restore::read(self.log, last?.physical, &mut Vec::new()).ok()?.store_timestamp());
+        Ok(letters.states.newest_before_copies().or_else(stored).unwrap_or(self.node.wall()))
+    }
+
+    /// Commands find the marks only in a topic that is saved.
+    async fn ensure_marks_topic(&self) -> Result<()> {
+        let mut effects = Vec::new();
+        let made = self.tables.topics().ensure(&marks_topic(self.group), 1, false, 0, self.node.wall(), &mut effects);
+        self.tables.topics().ensure_saved(&mut effects);
+        self.tables.apply(effects).await?;
+        Ok(made.map(drop)?)
+    }
+
+    /// Appends a mark, and returns its offset.
+    async fn mark(&self, body: &[u8]) -> Result<QueueOffset> {
+        let topic = marks_topic(self.group);
+        // A slave with a full disk copies the records that have this property.
+        let text = format!("{}\u{1}{}\u{2}", properties::REAL_TOPIC, self.queue.topic());
+        let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
+        let marks = SystemTopic::open(&self.log.store, &topic, 0, self.node.advertised)?;
+        marks.append_to(&mut batch, self.node.wall(), body, &text)?;
+        let appended = self.log.writer.append_at(Point::Delivery, batch).await.ok();
+        Ok(appended.and_then(|mut it| it.results.pop()).context("the log has failed")??.queue_offset)
+    }
 }

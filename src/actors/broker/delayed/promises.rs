@@ -2,24 +2,25 @@
 //! It also supplies the topics' retention times, and runs the tasks that accompany each retention pass, such as
 //! expiring idle lite topics.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
-use super::open_letters::open_letters;
-use crate::actors::broker::transaction_checker::undecided_given_up;
-use crate::actors::state::{Log, Node, Tables, lite};
+use super::open_letters::add_open;
+use crate::actors::broker::transaction_checker::add_undecided;
+use crate::actors::state::{Log, Node, Tables, UnreadLite, lite, lock};
 use crate::broker::role::Role;
 use crate::maps::CollectMap;
-use crate::proto::QueueOffset;
 use crate::proto::message::DelayLevels;
-use crate::proto::message::system::{TRANS_CHECK_MAX_TIME_TOPIC, TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
-use crate::store::Store;
+use crate::proto::message::system::{TRANS_CONSUMER_GROUP, TRANS_HALF_TOPIC};
+use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::holds::{DelayProgress, Promises, Unread};
-use crate::store::retention::Waiter;
+use crate::store::retention::{Hold, Parked};
+use crate::store::{Store, StoreError};
 
 struct BrokerPromises {
     role: Role,
     tables: Arc<Tables>,
     log: Weak<Log>,
+    unread_lite: Mutex<UnreadLite>,
 }
 
 /// Lets retention query the pending delayed messages and half messages. A broker starts with retention blocked, until
@@ -29,6 +30,7 @@ pub(super) fn register(node: &Node, log: &Arc<Log>, tables: &Arc<Tables>) {
         role: node.role.clone(),
         tables: Arc::clone(tables),
         log: Arc::downgrade(log),
+        unread_lite: Mutex::default(),
     }));
 }
 
@@ -52,15 +54,24 @@ impl Promises for BrokerPromises {
     }
 
     fn unread(&self, store: &Store) -> Vec<Unread> {
-        let Some(log) = self.log.upgrade().filter(|_| !self.role.is_slave()) else { return Vec::new() };
-        let mut unread = self.tables.unread(store);
-        unread.extend(open_letters(&log, &self.tables));
-        if let Some(queue) = store.queue(TRANS_CHECK_MAX_TIME_TOPIC, 0)
-            && !matches!(undecided_given_up(&log), Ok(0))
-        {
-            unread.push(Unread { queue, from: QueueOffset(0), waiter: Waiter::GivenUpTransactions });
+        if self.role.is_slave() { Vec::new() } else { self.tables.unread(store) }
+    }
+
+    fn unread_lite(&self, store: &Store, below: PhysicalOffset, is_decisive: bool) -> Vec<Hold> {
+        if self.role.is_slave() {
+            return Vec::new();
         }
-        unread
+        lock(&self.unread_lite).holds(&self.tables, store, below.0, is_decisive)
+    }
+
+    fn parked(&self) -> Result<Parked, StoreError> {
+        let mut parked = Parked::default();
+        if let Some(log) = self.log.upgrade().filter(|_| !self.role.is_slave()) {
+            let safe = log.store.flushed().min(log.store.confirmed());
+            add_open(&mut parked, &log, &self.tables, safe)?;
+            add_undecided(&mut parked, &log, safe)?;
+        }
+        Ok(parked)
     }
 
     fn on_pass(&self) {

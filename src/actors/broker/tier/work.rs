@@ -15,7 +15,10 @@ use crate::broker::tier::{self as rules, Expiry, LogFacts, Turns, Work};
 use crate::env::{Canary, Millis, offload, spawn};
 use crate::proto::body::accounts::StoredOffsets;
 use crate::proto::body::config_files::ConfigFile;
+use crate::proto::message::names::{group_of_dlq_topic, marks_topic};
 use crate::proto::tier::{Change, Dropped, Shortening};
+use crate::store::holds::Unread;
+use crate::store::retention::{Hold, Waiter};
 use crate::store::tier::{Backup, Origin, TierError};
 
 const UNKNOWN_OWNER: &str = "nothing is deleted in the bucket while its retention policy cannot be read";
@@ -220,11 +223,11 @@ impl Worker {
                     let Some(policy) = self.tier.governance().known.as_ref().map(|it| Arc::clone(&it.in_force)) else {
                         continue;
                     };
-                    let held = self.held_topics().await;
-                    let retention_ms = |topic: &str| match held.contains(topic) {
-                        true => i64::MAX,
-                        false => policy.retention_ms(topic, &|topic| Some(job.retention_ms(topic))),
-                    };
+                    let usual_ms = |topic: &str| policy.retention_ms(topic, &|topic| Some(job.retention_ms(topic)));
+                    let unread = self.unread_in_bucket().await;
+                    self.name_abandoned(&unread, wall, usual_ms);
+                    let held = held_topics(&unread);
+                    let retention_ms = |topic: &str| if held.contains(topic) { i64::MAX } else { usual_ms(topic) };
                     let is_overdue = self.turns.has_failed_long(work);
                     let left_to = self.making.map_or(log.min, |backup| backup.start.min(log.min));
                     match tier.catalog(|catalog| Expiry::plan(catalog, left_to, wall, retention_ms))? {
@@ -254,15 +257,27 @@ impl Worker {
         None
     }
 
-    /// The topics of which nothing expires in the bucket, because a group has yet to finish messages there.
-    async fn held_topics(&mut self) -> BTreeSet<Arc<str>> {
+    /// The queues in which a group has yet to finish messages that only the bucket has.
+    async fn unread_in_bucket(&mut self) -> Vec<Unread> {
         let TierParts { node, log, tables, .. } = self.parts.clone();
         if !node.settings().extra.keep_unread_messages || node.env.canary(Canary::UnreadDeleted) {
-            return BTreeSet::new();
+            return Vec::new();
         }
-        let held = offload(&*node.env.disk, async move { tables.unread_in_bucket(&log.store) }).await;
-        crate::sometimes!(!held.is_empty(), "a group that is behind held its topic in the bucket");
-        held
+        let unread = offload(&*node.env.disk, async move { tables.unread_in_bucket(&log.store) }).await;
+        crate::sometimes!(!unread.is_empty(), "a group that is behind held its topic in the bucket");
+        unread
+    }
+
+    /// Has health name the abandoned groups for which the bucket keeps expired messages.
+    fn name_abandoned(&self, unread: &[Unread], wall: Millis, retention_ms: impl Fn(&str) -> i64) {
+        let store = &self.parts.log.store;
+        let overdue = unread.iter().filter_map(|Unread { queue, waiter, .. }| {
+            let Waiter::Abandoned(group) = waiter else { return None };
+            let oldest = store.time_in_bucket(queue, store.oldest(queue).0)?;
+            (oldest <= wall.plus(-retention_ms(queue.topic()))).then_some((group, queue.topic()))
+        });
+        let named = BTreeSet::from_iter(overdue).into_iter().take(NOTICES_MAX);
+        store.holds.set_bucket_warnings(named.map(|(group, topic)| Hold::bucket_warning(group, topic)).collect());
     }
 
     fn start<F: Future<Output = Outcome> + Send + 'static>(
@@ -420,6 +435,13 @@ impl Worker {
             status.is_read_only |= catalog.is_read_only;
         });
     }
+}
+
+/// The topics of which nothing expires in the bucket. Dead letters would be open again without their marks.
+fn held_topics(unread: &[Unread]) -> BTreeSet<Arc<str>> {
+    let topics = unread.iter().map(|it| Arc::clone(it.queue.topic()));
+    let marks = topics.clone().filter_map(|topic| Some(marks_topic(group_of_dlq_topic(&topic)?).into()));
+    topics.chain(marks).collect()
 }
 
 fn file<T: ConfigFile>(table: &T) -> (String, Vec<u8>) {

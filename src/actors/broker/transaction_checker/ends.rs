@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::resumed::{mark, resumed};
+use super::resumed::{mark, successors};
 use super::{Done, State, TransactionRequest, outcome_unknown};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::store_failure;
@@ -248,7 +248,12 @@ impl State {
     }
 
     /// Adds a given-up message to the batch as a new half message, with its count of back-checks reset to 0.
-    fn prepare_resume(&mut self, position: PhysicalOffset, writes: &mut Writes) -> Result<Prepared, BrokerError> {
+    fn prepare_resume(&mut self, mut position: PhysicalOffset, writes: &mut Writes) -> Result<Prepared, BrokerError> {
+        // The message may have been rolled since the operator looked it up.
+        let successors = successors(&self.log).map_err(|error| store_failure(&error))?;
+        while let Some(copy) = successors.get(&position).and_then(|next| next.copy).filter(|copy| *copy > position) {
+            position = copy;
+        }
         let mut bytes = Vec::new();
         let record = restore::read(&self.log, position, &mut bytes).map_err(not_read)?;
         let text = record.properties();
@@ -258,7 +263,7 @@ impl State {
         if self.ledger.as_ref().is_none_or(|ledger| ledger.is_open(&id)) {
             return Err(BrokerError::NothingToResume);
         }
-        if resumed(&self.log).map_err(|error| store_failure(&error))?.contains(&(position.0 as i64)) {
+        if successors.contains_key(&position) {
             crate::sometimes!("a transaction was not reopened a second time");
             return Err(BrokerError::TransactionEndedBefore { id: id.key.to_string() });
         }

@@ -37,7 +37,7 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
 use checks::Pass;
-pub(crate) use given_up::undecided_given_up;
+pub(crate) use given_up::add_undecided;
 use given_up::{Extents, GivenUp};
 
 /// How often a slave that is being promoted checks whether it has become the master. Only then can it write the op
@@ -85,7 +85,7 @@ pub enum TransactionMessage {
         done: oneshot::Sender<Result<(), StoreError>>,
     },
     /// Stores the queued commits, rollbacks and resumes. If there are none, appends new copies of the open half
-    /// messages in segments that retention wants to delete. Back-checks are sent by `Check` and `Ask` instead.
+    /// messages and given-up transactions in segments that retention wants to delete. Back-checks are sent by `Check` and `Ask` instead.
     Round,
     /// Starts a round of back-checks. Sent every `transactionCheckInterval`.
     Check,
@@ -256,7 +256,7 @@ impl Actor for TransactionChecker {
             writing: Trouble::default(),
         };
         let actor = myself.clone();
-        state.log.store.holds.on_blocking_halves(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
+        state.log.store.holds.on_blocking(Box::new(move || drop(actor.cast(TransactionMessage::Round))));
         // Recover before anything else is appended, while a commit that lost its op record is still the log's last
         // record.
         state.load().await?;
@@ -310,6 +310,7 @@ impl State {
                 self.round().await;
                 if is_for_retention {
                     self.roll_blocking_halves().await;
+                    self.roll_given_up().await;
                 }
                 self.store_missing_ops_when_elected(&myself).await;
             }
