@@ -8,6 +8,7 @@ mod deduplication;
 mod disks;
 mod hoarders;
 mod load;
+mod parked;
 mod retention;
 mod small_disk;
 mod stalls;
@@ -53,6 +54,7 @@ pub const SUBJECT: Subject = Subject {
         (disks::FULL, 1),
         (retention::RULES, 4),
         (waiting::STOPPED_GROUP, 6),
+        (parked::ROLLS, 6),
         (small_disk::TOO_SMALL, 1),
         (small_disk::LONG_LEVEL, 1),
         (small_disk::DUE_AT_START, 1),

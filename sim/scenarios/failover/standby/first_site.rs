@@ -45,7 +45,7 @@ impl Operator {
         Ok(())
     }
 
-    async fn restart(&mut self, node: NodeId) {
+    pub(super) async fn restart(&mut self, node: NodeId) {
         self.crash(node);
         self.sleep_ms(100, 2_500).await;
         self.world.boot(node);

@@ -1,8 +1,10 @@
 //! The first site is lost or given up, and an operator takes over from the standby's folder (INV-SB-1 to 5).
 //!
-//! [`first_site`] has what happens before, and [`second_site`] the take-over. Even seeds have a bucket.
+//! [`first_site`] has what happens before, and [`second_site`] the take-over. Even seeds have a bucket, except
+//! where the disks are [`filling`].
 
 mod clients;
+mod filling;
 mod first_site;
 mod log;
 mod second_site;
@@ -68,17 +70,34 @@ pub const MOVE: Scenario = Scenario {
     play: |world, plan| play(world, plan, Story::Move).boxed_local(),
 };
 
+pub const FILLING: Scenario = Scenario {
+    name: "standby_filling",
+    story: "all disks fill while a group has stopped; the slaves, the next master, the standby and the second site keep what \
+            the group is owed, and delete it once the group is reset",
+    mark: "an unread message held the oldest segment of a filling disk",
+    draft: |d| {
+        without_bucket(d);
+        d.set("cleanFileForciblyEnable", true).set("cleanResourceInterval", 1_000);
+    },
+    play: |world, plan| play(world, plan, Story::Filling).boxed_local(),
+};
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Story {
+    Filling,
     SiteLost,
     Outrun,
     Move,
 }
 
-fn draft(d: &mut Draft) {
+fn without_bucket(d: &mut Draft) {
     let security = *d.random("security").pick(&[Security::Open, Security::Users]);
     d.lan().usual().in_memory().flush(&[AsyncFlush, SyncFlush]).security(security).own_clients(&[], 60);
     d.set("mappedFileSizeCommitLog", 16_384);
+}
+
+fn draft(d: &mut Draft) {
+    without_bucket(d);
     if d.plan().seed.is_multiple_of(2) {
         d.set(BUCKET_HOURS, 168);
     }
@@ -128,6 +147,7 @@ impl Operator {
         self.start_clients(0).await?;
         self.await_standby().await?;
         match story {
+            Story::Filling => self.fill_disks().await,
             Story::SiteLost => {
                 self.disturb().await?;
                 self.let_standby_fall_behind().await;
