@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::error::StoreError;
 use super::handle::Store;
-use super::retention::{DeleteReason, DiskGuard, Hold, Observation, Parked, Segment, Waiter, first_kept};
+use super::retention::{DeleteReason, DiskGuard, Hold, Observation, Parked, Segment, Waiter, blockers, first_kept};
 use super::time_search::Boundary;
 use super::{ConsumeQueue, QueueEntry};
 use crate::env::{Canary, Millis, debug_invariant};
@@ -76,6 +76,9 @@ pub(crate) struct Holds {
     /// Only with `keepUnreadMessages=false` does a full disk then delete them.
     moving_fails: AtomicBool,
     blockers: Mutex<Vec<Hold>>,
+    /// The log positions of the unread messages of the last pass, by their queue's serial number and their offset. With
+    /// more queues than open files, each read of an entry would open a file.
+    positions: Mutex<BTreeMap<(u32, QueueOffset), PhysicalOffset>>,
     /// The warnings about abandoned groups that hold their topics in the bucket.
     bucket_warnings: Mutex<Vec<String>>,
     /// Parked messages below this position are to be copied to the log's end.
@@ -195,8 +198,7 @@ impl Store {
     }
 
     /// Returns how many of the oldest segments can be deleted for `reason`, requests copies of the messages that keep the
-    /// next ones, and updates [`Holds::blockers`]. It reads one entry of each queue with unread messages, and only if a
-    /// deletion is due or the disk is tight.
+    /// next ones, and updates [`Holds::blockers`]. It looks for holds only if a deletion is due or the disk is tight.
     pub(super) fn deletable_count(
         &self,
         guard: &DiskGuard,
@@ -212,9 +214,8 @@ impl Store {
             return Ok(due);
         };
         let expired_by = seen.now.plus(-guard.reserved_ms());
-        let free = |holds: &[Hold]| {
-            first_kept(holds, finished, expired_by, guard.needed(seen)).map_or(finished.len(), |(index, _)| index)
-        };
+        let free =
+            |holds: &[Hold]| first_kept(holds, finished, expired_by, guard.needed(seen)).unwrap_or(finished.len());
 
         let keeps_unread = guard.policy().keeps_unread && !self.env.canary(Canary::UnreadDeleted);
         let mut owed = Vec::new();
@@ -251,10 +252,9 @@ impl Store {
         if is_stuck || parked.fill(finished) {
             owed.extend(parked.holds);
         }
-        // A hold that yields at the disk's limit stops no send.
-        let blockers = first_kept(&owed, &finished[..usize::from(is_tight)], expired_by, 1).unwrap_or_default().1;
+        let blockers = if is_tight { blockers(&owed, oldest, expired_by, BLOCKERS_MAX) } else { Vec::new() };
         crate::sometimes!(!blockers.is_empty(), "an unread message held the oldest segment of a filling disk");
-        self.holds.set_blockers(blockers.into_iter().take(BLOCKERS_MAX).cloned().collect());
+        self.holds.set_blockers(blockers);
         Ok(wanted.min(unrolled))
     }
 
@@ -263,10 +263,17 @@ impl Store {
         let mut holds = Vec::from_iter(self.reserved_from(now, reserved_ms));
         // No segment is deleted before the bucket has it, but some topics are read only from the local log.
         let is_local = |topic: &str| !self.tier.has_bucket() || is_internal_topic(topic) || self.lite.is_parent(topic);
+        let mut positions = self.holds.positions.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = std::mem::take(&mut *positions);
         for Unread { queue, from, waiter } in promises.unread(self).into_iter().filter(|it| is_local(it.queue.topic()))
         {
-            let hold = |entry: QueueEntry| Hold::new(entry.physical, Arc::clone(queue.topic()), waiter);
-            holds.extend(self.entry_from(&queue, from)?.map(hold));
+            let key = (queue.serial(), from.max(queue.min()));
+            let position = match known.get(&key) {
+                Some(position) => Some(*position),
+                None => self.entry_from(&queue, from)?.map(|entry| entry.physical),
+            };
+            positions.extend(position.map(|position| (key, position)));
+            holds.extend(position.map(|position| Hold::new(position, Arc::clone(queue.topic()), waiter)));
         }
         Ok(holds)
     }

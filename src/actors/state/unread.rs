@@ -18,11 +18,11 @@ impl Tables {
     /// Lists, for each queue with unread messages, the group in use that is furthest behind, and the furthest of the
     /// others. Locks the offsets for one group at a time.
     pub(crate) fn unread(&self, store: &Store) -> Vec<Unread> {
-        let mut furthest = BTreeMap::<(Arc<str>, u32, bool), Unread>::new();
+        let mut furthest = BTreeMap::<(u32, bool), Unread>::new();
         let mut hold = |topic: &str, id: i32, offset: i64, waiter: &Waiter| {
             let Some(queue) = u32::try_from(id).ok().and_then(|id| store.queue(topic, id)) else { return };
             let from = QueueOffset(offset as u64);
-            let key = (Arc::clone(queue.topic()), queue.id(), matches!(waiter, Waiter::Group(_) | Waiter::Paused(_)));
+            let key = (queue.serial(), matches!(waiter, Waiter::Group(_) | Waiter::Paused(_)));
             if from < queue.stored_end() && furthest.get(&key).is_none_or(|known| from < known.from) {
                 furthest.insert(key, Unread { queue, from, waiter: waiter.clone() });
             }

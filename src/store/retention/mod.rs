@@ -9,6 +9,6 @@ mod parked;
 mod policy;
 
 pub use guard::{DeleteReason, DiskGuard, DiskRefusal, Observation, RetentionEffect, Segment, used_percent};
-pub(crate) use owed::{Hold, Waiter, first_kept};
+pub(crate) use owed::{Hold, Waiter, blockers, first_kept};
 pub(crate) use parked::Parked;
 pub use policy::{RetentionPolicy, RetentionSettings, RetentionWarning, local_hour};

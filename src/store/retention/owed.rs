@@ -8,6 +8,7 @@
 //! | the first group of a topic that has none | once it has expired |
 //! | nobody, but the topic's `reserve.time` lasts | never |
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 
 /// For whom messages are kept.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Waiter {
     Group(Arc<str>),
     Paused(Arc<str>),
@@ -47,6 +48,11 @@ pub(crate) struct Hold {
 impl Hold {
     pub(crate) fn new(position: PhysicalOffset, topic: Arc<str>, waiter: Waiter) -> Hold {
         Hold { position, topic, waiter, is_lite: false }
+    }
+
+    /// A hold that an earlier segment has outlived stands for the later messages of its queue too.
+    fn keeps(&self, segment: &Segment, expired_by: Millis, is_needed: bool) -> bool {
+        self.position < segment.end() && self.waiter.keeps(segment.modified <= expired_by, is_needed)
     }
 
     /// The warning for a hold of an abandoned group in the bucket, which has no limit that would end it.
@@ -80,23 +86,24 @@ impl Waiter {
     }
 }
 
-/// Returns the index of the oldest segment that has to stay, and the holds that keep it, those of groups first. Segments
-/// that were last written by `expired_by` have expired, and the disk needs the room of the first `needed`.
-pub(crate) fn first_kept<'a>(
-    holds: &'a [Hold],
-    segments: &[Segment],
-    expired_by: Millis,
-    needed: usize,
-) -> Option<(usize, Vec<&'a Hold>)> {
-    segments.iter().enumerate().find_map(|(index, segment)| {
-        // A hold that an earlier segment has outlived stands for the later messages of its queue too.
-        let reached = holds.iter().filter(|hold| hold.position < segment.end());
-        let mut keeping =
-            Vec::from_iter(reached.filter(|it| it.waiter.keeps(segment.modified <= expired_by, index < needed)));
-        keeping.sort_by_key(|hold| (hold.waiter.group().is_none(), hold.waiter.group(), &*hold.topic));
-        keeping.dedup_by_key(|hold| (&hold.waiter, &hold.topic));
-        (!keeping.is_empty()).then_some((index, keeping))
-    })
+/// Returns the index of the oldest segment that has to stay. Segments that were last written by `expired_by` have expired,
+/// and the disk needs the room of the first `needed`.
+pub(crate) fn first_kept(holds: &[Hold], segments: &[Segment], expired_by: Millis, needed: usize) -> Option<usize> {
+    (0..segments.len()).find(|index| holds.iter().any(|it| it.keeps(&segments[*index], expired_by, *index < needed)))
+}
+
+/// Returns up to `max` of the holds that keep `oldest` even at the disk's limit, those of groups first. A hold that yields
+/// there stops no send.
+pub(crate) fn blockers(holds: &[Hold], oldest: &Segment, expired_by: Millis, max: usize) -> Vec<Hold> {
+    let mut first = BTreeMap::new();
+    for hold in holds.iter().filter(|hold| hold.keeps(oldest, expired_by, true)) {
+        let group = hold.waiter.group();
+        first.entry((group.is_none(), group, &*hold.topic, &hold.waiter)).or_insert(hold);
+        if first.len() > max {
+            first.pop_last();
+        }
+    }
+    first.into_values().cloned().collect()
 }
 
 /// Quotes a name for a shell. Of the characters that a name may have, only `|` means something there.
@@ -170,7 +177,7 @@ mod tests {
         let segments =
             [0, 1, 2, 3, 4].map(|n| Segment { base: PhysicalOffset(n * 10), len: 10, modified: Millis(n as i64) });
         let hold = Hold::new(PhysicalOffset(10), "T".into(), waiter.clone());
-        first_kept(&[hold], &segments, Millis(2), needed).map(|(index, _)| index)
+        first_kept(&[hold], &segments, Millis(2), needed)
     }
 
     #[test]
