@@ -88,7 +88,7 @@ pub async fn start_nameserver(
         let kept = former.iter().filter(|(name, group)| group.retired && !founders.contains(*name));
         retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
     }
-    let beside = Beside { founding: Founding { founders, retired }, ..Beside::default() };
+    let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, ..Beside::default() };
     let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

@@ -83,7 +83,7 @@ impl Actor for ControllerActor {
     async fn pre_start(&self, myself: ActorRef<Message>, arguments: Arguments) -> Result<State, ActorProcessingErr> {
         let Arguments { env, consensus, options } = arguments;
         myself.send_interval(Duration::from_millis(TICK_MS), || Message::Tick);
-        let super::Founding { founders, retired } = consensus.founding();
+        let super::Founding { founders, retired, .. } = consensus.founding();
         let judge = Judge::new(options.timeout_ms, env.canaries(), env.clock.monotonic_ms())
             .with_settings(options.spreads_masters, options.has_inner_credentials)
             .with_reserved(founders.into_iter().chain(retired.into_keys()).collect());

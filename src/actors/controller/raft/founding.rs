@@ -22,6 +22,16 @@ pub(crate) struct Founding {
     pub founders: BTreeSet<String>,
     /// The groups that were retired before the recovery, and stay so.
     pub retired: BTreeMap<String, Group>,
+    /// The peers' places and the retirements are committed.
+    pub is_prepared: bool,
+}
+
+impl Founding {
+    /// Whether no store may found its group yet. A start after that is no recovery any more, and would not make up for
+    /// what is missing.
+    pub(super) fn holds_back(&self) -> bool {
+        !self.founders.is_empty() && !self.is_prepared
+    }
 }
 
 /// Decides whether a recovered node founds its cluster. `None` if the usual rules apply. Without `has_waited`, a silent
@@ -81,6 +91,7 @@ impl Voter {
         let image = self.machine.image();
         let mut founding = self.site.founding();
         founding.retired.clear();
+        founding.is_prepared = true;
         founding.founders.retain(|name| image.groups.managed(name).is_none());
     }
 }

@@ -210,7 +210,7 @@ impl Consensus {
         let Some(voter) = self.voter() else {
             return read(View { groups: &Groups::default(), leads: false, is_informed: false });
         };
-        let leads = voter.leads();
+        let leads = voter.leads() && !self.site.founding().holds_back();
         let is_informed = voter.is_informed();
         let image = voter.machine.image();
         read(View { groups: &image.groups, leads, is_informed })
