@@ -300,7 +300,11 @@ def upgrade_keeps_progress_and_starts(scene: Scene) -> None:
 
     for group in scene.groups:
         # A commit is up to 5 s old, and a slave's copy of it a few seconds more.
-        group.repeats_max = 15 * UPGRADE_RATE if group in running else 0
+        seconds = 15
+        if (group.client, group.kind) == (OLDEST, "broadcasting"):
+            # It pulls at the new master before its heartbeat, up to 30 s late, and is led back to the election.
+            seconds = 35
+        group.repeats_max = seconds * UPGRADE_RATE if group in running else 0
     scene.join([*stopped, *started, waiting])
 
 
