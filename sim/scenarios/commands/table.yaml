@@ -44,7 +44,7 @@ families:
     prepare:
     - try: broker retire broker-2 --undo
     - restart: 2
-    - run: topic order Fifo --fix broker-0:1 --fix broker-1:1
+    - run: topic order Fifo --fix broker-0:1 --fix broker-1:1 --ordered ignore
     - run: broker drain broker-2
     views:
     - {command: cluster groups, keys: [broker, state]}
@@ -193,11 +193,11 @@ families:
 # Masters and drains
 - cases:
   - line: broker drain broker-2
-    prepare: [run: topic order Fifo --fix broker-0:1 --fix broker-1:1, run: broker undrain broker-2]
+    prepare: [run: topic order Fifo --fix broker-0:1 --fix broker-1:1 --ordered ignore, run: broker undrain broker-2]
     views: [*permissions]
     health_names: brokerPermission
   - line: broker undrain broker-2
-    prepare: [run: topic order Fifo --fix broker-0:1 --fix broker-1:1, run: broker drain broker-2]
+    prepare: [run: topic order Fifo --fix broker-0:1 --fix broker-1:1 --ordered ignore, run: broker drain broker-2]
     views: [*permissions]
     health_names: brokerPermission
   - line: broker promote broker-0 --id 2

@@ -326,16 +326,19 @@ async fn refuse_moves(cluster: &Cluster, topics: BTreeSet<String>, args: &Ordere
     if used.is_empty() {
         return Ok(());
     }
-    let what = format!("nothing was changed: the keys of {} would move to other queues", named(&used));
-    Err(Failure::refused(what).hint(
+    Err(moving_keys(&used).hint(
         "`--ordered pause` keeps their order and stops sends for a minute or more, and `--ordered ignore` lets their \
          messages overtake once; `topic update`, `cluster apply` and `broker init` have this flag, and the Helm chart has \
          the value `movingKeys`",
     ))
 }
 
+pub(super) fn moving_keys<'a>(topics: impl IntoIterator<Item = &'a String>) -> Failure {
+    Failure::refused(format!("nothing was changed: the keys of {} would move to other queues", named(topics)))
+}
+
 /// Whether all brokers of the topic, in any cluster, say that they have none of its messages.
-async fn is_empty(cluster: &Cluster, topic: &str) -> bool {
+pub(super) async fn is_empty(cluster: &Cluster, topic: &str) -> bool {
     let Some(route) = whole_route(cluster, topic).await else { return false };
     let is_empty = |stats: TopicStatsTable| stats.offset_table.values().all(|it| it.min_offset >= it.max_offset);
     let stats = join_all(route.broker_datas.iter().map(|it| cluster.admin.topic_stats_on(it, topic))).await;

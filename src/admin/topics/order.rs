@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 
-use super::keys::at_all_brokers;
+use super::keys::{at_all_brokers, is_empty, moving_keys};
 use crate::admin::each_broker::only_master;
 use crate::admin::moving::pause::refuse_paused;
 use crate::admin::text::words;
@@ -34,6 +34,9 @@ pub struct OrderTopic {
     /// Clear the list of key queues, so that clients use the queues of the live brokers
     #[arg(long)]
     pub free: bool,
+    /// Let the keys of a topic with messages move to other queues, which can reorder each key once
+    #[arg(long, value_name = "HOW", value_parser = ["ignore"])]
+    pub ordered: Option<String>,
 }
 
 fn broker_queues(text: &str) -> Result<(String, i32), String> {
@@ -56,7 +59,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     }
     if args.free {
         let live = key_queues::in_route(&TopicRouteData { order_topic_conf: None, ..route.clone() });
-        warn_if_keys_move(&cluster, &args.topic, &route, &live);
+        refuse_move(&cluster, &args, &route, &live).await?;
         cluster.admin.delete_order_entry(&args.topic).await?;
         store_lists(&cluster, [(args.topic.clone(), None)].into()).await?;
         note!(
@@ -68,8 +71,8 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
         return Ok(None);
     }
     if !args.fix.is_empty() {
-        let queues = args.fix.collect_map();
-        warn_if_keys_move(&cluster, &args.topic, &route, &queues);
+        let queues = args.fix.iter().cloned().collect_map();
+        refuse_move(&cluster, &args, &route, &queues).await?;
         warn_of_missing_queues(&cluster, &args.topic, &route, &queues);
         fix(&cluster, &args.topic, queues).await?;
         return Ok(None);
@@ -83,11 +86,20 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
     Ok(Some(queues.into_iter().map(|(broker, queues)| PinnedQueues { broker, queues }).collect()))
 }
 
-fn warn_if_keys_move(cluster: &Cluster, topic: &str, route: &TopicRouteData, to: &KeyQueues) {
+/// Refuses to move keys whose newer messages could overtake older ones.
+async fn refuse_move(
+    cluster: &Cluster,
+    args: &OrderTopic,
+    route: &TopicRouteData,
+    to: &KeyQueues,
+) -> Result<(), Failure> {
     let from = key_queues::in_route(route);
-    if !from.is_empty() && from != *to {
-        note!(cluster, "warning: the keys of {topic} move to other queues, so their messages can overtake once");
+    if from.is_empty() || from == *to || args.ordered.is_some() || is_empty(cluster, &args.topic).await {
+        return Ok(());
     }
+    let pause = cluster.command(&words!("topic update {} --queues N --ordered pause", args.topic));
+    Err(moving_keys([&args.topic])
+        .hint(format!("add `--ordered ignore` to let their messages overtake once, or keep their order with {pause}")))
 }
 
 /// Warns of key queues that do not exist. This is no error: the list may name a broker that is down, or be set before

@@ -241,10 +241,12 @@ fn words(command: Mqadmin) -> Result<Words> {
         }
         Mqadmin::UpdateOrderConf(args) => {
             let words = Words::new("topic order").name(args.topic);
+            // Apache's tool has no word for this choice.
+            let moves = |words: Words| words.option("--ordered", Some("ignore"));
             match (args.method.as_str(), args.value) {
-                ("put", Some(value)) => words.option("--fix", Some(value.trim_end_matches(';'))),
+                ("put", Some(value)) => moves(words).option("--fix", Some(value.trim_end_matches(';'))),
                 ("get", _) => words,
-                ("delete", _) => words.flag("--free", true),
+                ("delete", _) => moves(words).flag("--free", true),
                 _ => return Err(Failure::usage("-m is put, get or delete; put wants -v").into()),
             }
         }

@@ -192,6 +192,21 @@ async fn a_pause_waits_for_lite_topics_without_a_subscriber() {
 }
 
 #[test]
+fn no_list_moves_the_keys_of_a_topic_with_messages_unless_that_is_asked_for() {
+    let server = Server::start();
+    server.done("topic create T -q 2 --order");
+    server.done("topic order T --fix broker-a:1");
+    server.done("send T --key k --ordered placed");
+    for change in ["--fix broker-a:2", "--free"] {
+        server.exits(&format!("topic order T {change}"), 1, "--ordered ignore");
+        assert_eq!(server.rows("topic order T", "{queues}"), "1");
+    }
+    server.done("topic order T --fix broker-a:1");
+    server.done("topic order T --fix broker-a:2 --ordered ignore");
+    assert_eq!(server.rows("topic order T", "{queues}"), "2");
+}
+
+#[test]
 fn key_queues_that_do_not_exist_get_a_warning() {
     let server = Server::start();
     server.done("topic create T -q 2");

@@ -20,7 +20,7 @@ fn an_import_shows_its_changes_and_keeps_unread_queues() {
     site.done("send Pay unread --queue a/31");
     let topics = import(&site, "topics", &json!([{ "topicName": "Pay", "order": true }, { "topicName": "New" }]));
     site.exits(&format!("{topics} --yes"), 1, "the keys of Pay would move");
-    site.done("topic order Pay --fix a:16 --fix b:16");
+    site.done("topic order Pay --fix a:16 --fix b:16 --ordered ignore");
     assert_eq!(
         site.rows(&format!("{topics} --dry-run"), "{name}={changes}"),
         "Pay=a: writeQueueNums 32 -> 16; b: readQueueNums 32 -> 16, writeQueueNums 32 -> 16|New=new"
@@ -29,7 +29,7 @@ fn an_import_shows_its_changes_and_keeps_unread_queues() {
     assert_eq!(site.rows("tail Pay", "{body}"), "unread");
     assert_eq!(site.rows("topic order Pay", "{queues}"), "16|16");
     site.exits("topic create Pay --replace", 1, "the keys of Pay would move");
-    site.done("topic order Pay --fix a:8 --fix b:8");
+    site.done("topic order Pay --fix a:8 --fix b:8 --ordered ignore");
     site.exits("topic create Pay --replace", 0, "were not drained");
     let lopsided = import(&site, "topics", &json!([{ "topicName": "New", "readQueueNums": 2 }]));
     site.exits(&format!("{lopsided} --dry-run"), 0, "16 write queues and 2 read queues");

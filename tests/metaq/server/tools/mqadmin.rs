@@ -74,10 +74,10 @@ fn topics_and_groups_are_changed_in_the_named_cluster_only() {
     let (site, test, _live) = two_clusters();
     site.done("mqadmin updateTopic -c Live -t T -r 1 -w 1 -o true");
     site.exits("mqadmin updateTopic -c Test -t T -r 2 -w 2 -o true", 1, "the keys of T would move");
-    site.done("topic order T --fix test:2 --cluster Test");
+    site.done("topic order T --fix test:2 --cluster Test --ordered ignore");
     site.done("mqadmin updateTopic -c Test -t T -r 2 -w 2 -o true");
     assert_eq!(site.rows("topic order T", "{broker}:{queues}"), "live:1|test:2");
-    site.done("topic order T --fix test:1 --cluster Test");
+    site.done("topic order T --fix test:1 --cluster Test --ordered ignore");
     site.done("mqadmin updateTopicPerm -c Test -t T -p 4");
     assert_eq!(site.rows("topic order T", "{broker}:{queues}"), "live:1|test:1");
     assert_eq!(site.rows("topic list --cluster Test", "{queues}:{perm}"), "2:r");
