@@ -201,8 +201,7 @@ async fn store_copy(
     // Save the group and its topics even if building the copy failed, and before the copy is stored under their names.
     tables.apply(effects).await?;
     let Some(Copied { mut batch, origin, is_dead_letter }) = copied? else { return Ok(None) };
-    // A group that holds a full disk frees it only by passing its failed messages.
-    batch.makes_room = log.store.holds.blockers().iter().any(|hold| hold.waiter.group() == Some(request.group));
+    batch.makes_room = log.store.holds.waits_for_groups();
     pause_point!(node.env, SendBack);
     let stored = log.put_one(Point::SendBack, batch).await;
     if stored.is_ok() {

@@ -164,6 +164,12 @@ impl Holds {
         *self.blockers.lock().unwrap_or_else(PoisonError::into_inner) = blockers;
     }
 
+    /// Whether consumer groups hold a filling disk. They free it only by passing their failed messages, so a full disk then
+    /// takes every group's retries and dead letters: the blockers name only the group that is furthest behind.
+    pub(crate) fn waits_for_groups(&self) -> bool {
+        self.blockers.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|hold| hold.waiter.group().is_some())
+    }
+
     fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
         self.delays.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -234,8 +240,9 @@ impl Store {
         }
         let unrolled = free(&waiting).min(free(&parked.holds));
         let mut unowed = free(&owed);
+        let mut is_pinned = false;
         if keeps_unread && unowed > 0 && self.lite.is_used() {
-            let is_pinned = self.kept_from() < oldest.end().0 || self.waits_for_bucket();
+            is_pinned = self.kept_from() < oldest.end().0 || self.waits_for_bucket();
             let below = finished[due.clamp(1, unowed) - 1].end();
             owed.extend(promises.unread_lite(self, below, due > 0 && unrolled > 0 && !is_pinned));
             unowed = free(&owed);
@@ -255,7 +262,13 @@ impl Store {
         let blockers = if is_tight { blockers(&owed, oldest, expired_by, BLOCKERS_MAX) } else { Vec::new() };
         crate::sometimes!(!blockers.is_empty(), "an unread message held the oldest segment of a filling disk");
         self.holds.set_blockers(blockers);
-        Ok(wanted.min(unrolled))
+        let count = wanted.min(unrolled);
+        if is_pinned && let Some(last) = finished[..count].last() {
+            // The search of the lite topics may be outdated, and the pin may move before the deletion.
+            self.unwanted.fetch_max(last.end().0, Ordering::AcqRel);
+            return Ok(0);
+        }
+        Ok(count)
     }
 
     fn holds_of_readers(&self, now: Millis, reserved_ms: i64) -> Result<Vec<Hold>, StoreError> {

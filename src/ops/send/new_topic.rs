@@ -48,6 +48,9 @@ pub(super) fn send_to_new_topic<R: ReplyToken>(
     let mut effects = Vec::new();
     let topic = message.request.topic;
     batch.records.needs_sync = names::is_retry_topic(topic);
+    // Java's orderly consumer hands a failed message back by such a send.
+    let is_handed_back = names::is_retry_topic(topic) && message.request.reconsume_times > 0;
+    batch.records.makes_room = is_handed_back && writer.log.store.holds.waits_for_groups();
     let creator =
         caller.filter(|_| !names::is_retry_topic(topic) && writer.tables.topic_directory.get(topic).is_none());
     let user = caller.and_then(Caller::ordinary_user);

@@ -141,8 +141,8 @@ impl fmt::Display for Hold {
             ),
             Waiter::DeadLetters => write!(
                 out,
-                "retention keeps the open dead letters in {topic}; redrive or discard them while sends work, or drop them \
-                 with `metaq topic delete {topic}`"
+                "retention keeps the open dead letters in {topic} until it has written them again; if this lasts, add \
+                 disk space, or export them and then drop them with `metaq topic delete {topic}`"
             ),
             Waiter::GivenUpTransactions => write!(
                 out,

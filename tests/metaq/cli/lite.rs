@@ -155,7 +155,8 @@ fn update_sub_group_keeps_the_attributes_that_it_does_not_name_and_sets_a_retry_
 
 #[tokio::test]
 async fn unread_messages_of_names_that_end_or_are_cut_are_reported() {
-    let server = Server::with(&set_flags(&["mappedFileSizeCommitLog=65536", "fileReservedTime=0"]));
+    let server =
+        Server::with(&set_flags(&["mappedFileSizeCommitLog=65536", "fileReservedTime=0", "keepUnreadMessages=false"]));
     server.done("topic create Chat -q 1 --type lite");
     for group in ["web", "idle", "all --wildcard"] {
         server.done(&format!("group create {group} --lite Chat"));

@@ -277,16 +277,22 @@ async fn a_lite_groups_message_is_kept_and_named_until_it_is_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_group_that_holds_a_full_disk_can_send_a_failed_message_back() {
+async fn groups_hand_failed_messages_back_while_one_of_them_holds_a_full_disk() {
     let scene = Scene::after(&[&OWED[..], &["group create other", "group pause g"]].concat()).await;
     let client = scene.client().await;
     let failed = client.wait_messages("CID_RMQ_SYS_TEST", "T", 0).await.remove(0);
     scene.fill_to(95);
     eventually(async || scene.tools().run_async("send Filler more").await.says("what group g has")).await;
-    for retries_max in [16, 0] {
-        assert_eq!(client.send_back("g", &failed, 0, retries_max).await.code, response::SUCCESS);
+    for (group, retries_max) in [("g", 16), ("g", 0), ("other", 16)] {
+        assert_eq!(client.send_back(group, &failed, 0, retries_max).await.code, response::SUCCESS);
     }
-    assert_ne!(client.send_back("other", &failed, 0, 16).await.code, response::SUCCESS);
+    let to_retry_topic = |attempts: &str| {
+        let mut send = send_command("%RETRY%g", "failed", &[]);
+        send.ext.set("j", attempts);
+        client.ask(send)
+    };
+    assert_eq!(to_retry_topic("3").await.code, response::SUCCESS, "as an orderly consumer does");
+    assert_eq!(to_retry_topic("0").await.code, response::SERVICE_NOT_AVAILABLE);
 }
 
 #[tokio::test(flavor = "multi_thread")]
