@@ -77,7 +77,8 @@ impl SimpleConsumerBuilder {
     }
 
     /// Keeps each queue's order: the group gets no later message of a queue until those before it are acknowledged.
-    /// Process the messages of a receive in their order. All members of a group have to agree on this option.
+    /// Process the messages of a receive in their order. All members of a group have to agree on this option. In an orderly
+    /// group it holds anyway, and a group that nobody has created becomes orderly in an ordered topic.
     pub fn fifo(mut self) -> Self {
         self.settings.is_fifo = true;
         self

@@ -15,7 +15,7 @@ use crate::client::timing::{Deadline, within};
 use crate::client::{ConsumeFrom, Error};
 use crate::env::spawn;
 use crate::proto::body::permission;
-use crate::proto::remoting::requests::{PopMessage, PopQueue};
+use crate::proto::remoting::requests::{ORDER_BY_GROUP, PopMessage, PopQueue};
 use crate::proto::remoting::{Command, request, response};
 
 /// The longest long-polling timeout of a request.
@@ -164,7 +164,7 @@ impl Core {
             attempt_id: attempt_id.map(Into::into),
         };
         let address = self.client.master(&source.broker)?;
-        let command = Command::request(request::POP_MESSAGE).with_ext(&header);
+        let command = Command::request(request::POP_MESSAGE).with_ext(&header).with(ORDER_BY_GROUP, "true");
         let answer = self.client.connections.call(&address, command, hold + STORE_LIMIT).await?;
         let messages = match answer.code {
             response::SUCCESS => Leased::all_in(&self.group, source, &answer)?,
@@ -243,6 +243,7 @@ impl Core {
             order: self.settings.is_fifo,
             attempt_id: None,
         };
-        Command::request(code).with_ext(&header).with("bornTime", &self.client.env.clock.now().0.to_string())
+        let born_time = self.client.env.clock.now().0.to_string();
+        Command::request(code).with_ext(&header).with("bornTime", &born_time).with(ORDER_BY_GROUP, "true")
     }
 }

@@ -423,16 +423,21 @@ fn heartbeat_without_topics(client: &str, group: &str, message_model: MessageMod
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_that_receives_a_fifo_topic_without_order_is_named() {
+async fn a_fifo_topic_is_received_in_order_and_a_group_that_opts_out_is_named() {
     let server = Server::start();
     server.done("topic create Steps -q 1 --type fifo");
+    server.done("group create loose --orderly false");
     fill(&server, "Steps", 2);
     let client = Client::new(&real::env(), server.nameserver()).unwrap();
     let builder = |group: &str| client.simple_consumer(group).subscribe("Steps", "*").consume_from(ConsumeFrom::First);
-    let consumers = [builder("loose").start().await.unwrap(), builder("strict").fifo().start().await.unwrap()];
+    let consumers = [builder("loose").start().await.unwrap(), builder("strict").start().await.unwrap()];
     for consumer in &consumers {
         assert_eq!(consumer.receive(LIMIT).await.unwrap().len(), 2);
     }
+    fill(&server, "Steps", 1);
+    assert_eq!(consumers[0].receive(LIMIT).await.unwrap().len(), 1);
+    let overtaking = consumers[1].receive(std::time::Duration::from_millis(200)).await.unwrap();
+    assert!(overtaking.is_empty(), "a group that nobody has created keeps the order");
     assert_eq!(finding(&server, "loose", "30s", "unorderedFifo")["topic"], "Steps");
     assert_eq!(server.json("group explain strict")["state"], "ok");
 }

@@ -135,6 +135,7 @@ async fn a_simple_consumer_receives_the_redelivery_of_missed_messages() {
 async fn the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once() {
     let server = Server::start();
     server.done("topic create Orders -q 1 --type fifo");
+    server.done(&format!("group create {GROUP} --orderly false"));
     let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
     let receiver = client.simple_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
     let receiver = receiver.start().await.unwrap();

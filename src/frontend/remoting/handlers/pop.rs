@@ -13,15 +13,16 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::Answer;
+use crate::ops::group_start::Starts;
 use crate::ops::offsets;
-use crate::ops::pop::{self, Delivery, Hiding, ReceiveRequest, handle_of};
+use crate::ops::pop::{self, Delivery, Hiding, PopContext, ReceiveRequest, handle_of};
 use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::receipt::{Origin, Receipt, epoch_of, revive_queue_of};
 use crate::proto::remoting::requests::{
     ATTEMPT_ID, AckMessage, ChangeInvisibleTimeResponse, DEAD_LETTER, INIT_MODE, IS_LITE_CONSUMER, LEASE_HOLDER,
-    LITE_CLIENT, LITE_TOPIC, PopMessage, PopQueue, PopResponse, STALE_HANDLE, SUSPEND, UNDELIVERED,
+    LITE_CLIENT, LITE_TOPIC, ORDER_BY_GROUP, PopMessage, PopQueue, PopResponse, STALE_HANDLE, SUSPEND, UNDELIVERED,
 };
 use crate::proto::remoting::{Response, ResponseFrame, request, response};
 
@@ -72,13 +73,23 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         wait_ms: header.poll_time.max(0) as u64,
         from_first: header.init_mode == 0,
         expression: (ExpressionType::of_name(header.exp_type.as_deref()), header.exp.as_deref().unwrap_or_default()),
-        is_ordered: header.order,
+        is_ordered: header.order || is_ordered_by_group(call, &header.consumer_group, &header.topic).await?,
         attempt_id: header.attempt_id.as_deref(),
         client_limit: retry_limit::of_receiver(call, &header).await,
     };
     let now = call.backend.node.now();
     call.backend.tables.clients().consumers.note_receive(request.group, call.connection.id(), request.topic, now);
     while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &request)).await
+}
+
+/// Whether the receiver leaves the order to its consumer group, and that is orderly.
+async fn is_ordered_by_group(call: &Call, group: &str, topic: &str) -> Result<bool, BrokerError> {
+    if call.command.ext(ORDER_BY_GROUP).is_none() {
+        return Ok(false);
+    }
+    let PopContext { node, log, tables, .. } = call.backend.pop_context();
+    Box::pin(Starts { node, log, tables }.keep_order(group, topic)).await?;
+    Ok(tables.group_directory.get(group).is_some_and(|group| group.config().consume_message_orderly))
 }
 
 /// The lease holder for this client id and the caller's user.
@@ -281,7 +292,9 @@ pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
 /// NOTIFICATION (200054): a long poll that reports whether messages are available, without leasing them.
 pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
-    let request = ReceiveRequest { from_first: call.command.ext(INIT_MODE) != Some("1"), ..unleased(&header) };
+    let is_ordered = header.order || is_ordered_by_group(call, &header.consumer_group, &header.topic).await?;
+    let from_first = call.command.ext(INIT_MODE) != Some("1");
+    let request = ReceiveRequest { from_first, is_ordered, ..unleased(&header) };
     let poll = async {
         let pop_context = call.backend.pop_context();
         let is_lite_consumer = call.command.ext(IS_LITE_CONSUMER) == Some("true");

@@ -13,6 +13,9 @@ pub(crate) const STALE_HANDLE: &str = "staleHandle";
 /// (200053), it marks a renewal instead of a change. In UNREGISTER_CLIENT (35), it means that the consumer has
 /// terminated.
 pub(crate) const LEASE_HOLDER: &str = "leaseHolder";
+/// A field of POP_MESSAGE and NOTIFICATION from metaq's library: keep the order if the consumer group is orderly, as for a
+/// gRPC consumer.
+pub(crate) const ORDER_BY_GROUP: &str = "orderByGroup";
 /// In CHANGE_MESSAGE_INVISIBLETIME (200053): the message did not reach its consumer. The value is the receive's attempt
 /// id, or `-`.
 pub(crate) const UNDELIVERED: &str = "undelivered";
