@@ -78,6 +78,10 @@ fn apply_commit(
         false => log.queue(topic, queue_id).map(|queue| queue.stored_end().0 as i64),
     };
     check(tables, group, topic, (queue_id, max), offset)?;
+    if offset >= 0 {
+        // A member may still hold messages of a deleted topic of this name.
+        offset = offset.max(log.store.origin(topic, queue_id));
+    }
     let queue = QueueKey::new(topic, queue_id);
     let known = |it: &Member| (it.client.clone(), (it.reader(), it.is_of_library));
     let (member, habits) = tables.clients().consumers.member_over(group, connection).map(known).unzip();

@@ -199,11 +199,14 @@ pub(super) async fn open_catalog(
     let mut lengths = ExpiredQueues::default();
     store.tier.catalog(|catalog| {
         let deleted = deleted_queues(catalog, deletions.iter().map(|(topic, at)| (topic, at.0)));
-        let is_missing = |(topic, id): &(Arc<str>, u32)| store.stored_end(topic, *id as i32) == 0;
-        for (name, kept) in
-            catalog.queues.iter().filter(|(name, _)| is_missing(name) && deleted.binary_search(name).is_err())
-        {
-            lengths.next.entry(name.0.to_string()).or_default().insert(name.1, kept.next);
+        for (name @ (topic, id), kept) in &catalog.queues {
+            let queue = store.queue(topic, *id);
+            if deleted.binary_search(name).is_ok() {
+                // A restored store does not know the ends of deleted queues.
+                queue.filter(|it| it.min().0 >= kept.next).inspect(|it| it.raise_origin(kept.next));
+            } else if queue.is_none_or(|it| it.stored_end().0 < kept.next) {
+                lengths.next.entry(topic.to_string()).or_default().insert(*id, kept.next);
+            }
         }
     });
     writer.number_on(&lengths)?;

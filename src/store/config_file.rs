@@ -184,6 +184,26 @@ impl ConfigFile {
         ConfigFile { ballast: Some(super::paths::ballast(root)), ..self }
     }
 
+    /// [`ConfigFile::open`] for a file without which no message is lost. If it and its backup are unusable, both are
+    /// removed, with a warning that names the `consequence`.
+    pub(crate) fn open_or_remove<T, E: std::fmt::Display>(
+        disk: &Arc<dyn Disk>,
+        path: &Path,
+        len_max: u64,
+        parse: impl Fn(&[u8]) -> Result<T, E>,
+        consequence: &str,
+    ) -> Result<(ConfigFile, Option<T>), ConfigLoadError> {
+        let open = || ConfigFile::open(Arc::clone(disk), path.to_owned(), len_max, &parse);
+        let (file, loaded) = open().or_else(|error| {
+            tracing::warn!(%error, "removing a file that cannot be read; {consequence}");
+            // Ignore errors: a file may be missing, and one that cannot be removed makes the second `open` fail.
+            let _ = disk.remove_file(path);
+            let _ = disk.remove_file(&with_suffix(path, ".bak"));
+            open()
+        })?;
+        Ok((file, loaded.into_value()))
+    }
+
     /// The path of the main file, not of its backup.
     pub fn path(&self) -> &Path {
         &self.path

@@ -19,7 +19,7 @@ use crate::proto::message::system;
 impl Store {
     /// Deletes a topic's consume queues and their files. Its records stay in the log until their segments expire.
     /// Returns the deleted queues, so that the caller can respond to their long polls. A new topic of the same name
-    /// starts at offset 0.
+    /// continues at [their ends](super::old_ends).
     ///
     /// After `Ok`, no crash brings the queues back. After an error a crash may, until the deletion is repeated.
     pub async fn delete_topic(&self, topic: &str) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
@@ -39,8 +39,11 @@ impl Store {
         let mut ends = Vec::new();
         let mut lite_names = Vec::new();
         for topic in topics {
-            let removed = self.queues.remove_topic(topic);
+            let removed = self.queues.remove(topic, self.log.min(), |_| true);
             self.abandon(&removed);
+            if self.env.canary(Canary::StaleOffsetCounts) {
+                removed.iter().for_each(|queue| self.queues.forget_end(topic, queue.id()));
+            }
             lite_names.push(self.lite.delete_parent(topic, u64::MAX));
             // The writer now rejects appends to these queues, so records after the log's current end belong to a new
             // topic.
@@ -60,8 +63,8 @@ impl Store {
         Ok(all_removed)
     }
 
-    /// Like [`Store::delete_topic`], for a slave whose master deleted the topic at log position `deleted_at`. Queues
-    /// with later records belong to a new topic of the same name, and stay. Earlier records that are still to be
+    /// Like [`Store::delete_topic`], for a slave whose master deleted the topic at log position `deleted_at`. Later
+    /// records belong to a new topic of the same name, and stay. Earlier records that are still to be
     /// replicated get no queue entry.
     pub async fn delete_topic_below(
         &self,
@@ -87,8 +90,7 @@ impl Store {
         let queues_folder = paths::consume_queue_dir(&self.options.root);
         let mut removed = Vec::new();
         for (topic, deleted_at) in &deletions {
-            // A recreated topic gets new queues, so no queue has records on both sides of `deleted_at`.
-            removed.extend(self.queues.remove_some(topic, |queue| queue.extent().last_end <= deleted_at.0));
+            removed.extend(self.queues.remove(topic, self.log.min(), |queue| queue.extent().last_end <= deleted_at.0));
         }
         self.abandon(&removed);
         let discard = |queue: &Arc<ConsumeQueue>| {
@@ -97,7 +99,9 @@ impl Store {
         };
         let removals = removed.iter().map(discard).collect();
         let lite_names = deletions.iter().map(|(topic, at)| self.lite.delete_parent(topic, at.0)).collect();
+        let hidden = deletions.iter().try_for_each(|(topic, deleted_at)| self.hide_deleted(topic, deleted_at.0));
         self.finish_deletion(removals, &[], lite_names).await?;
+        hidden.map_err(StoreError::io("read a consume queue"))?;
         for (topic, _) in deletions {
             let directory = queues_folder.join(topic);
             if self.env.disk.exists(&directory) {

@@ -80,17 +80,10 @@ impl DeletedTopics {
     /// message is lost.
     pub(crate) fn open(env: &Env, root: &Path) -> Result<DeletedTopics, OpenError> {
         let path = paths::deleted_topics(root);
-        let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), LEN_MAX, Ends::decode);
-        let opened = open().or_else(|error| {
-            tracing::warn!(%error, "cannot read the list of deleted topics; deleted topics may reappear");
-            // Ignore errors: a file may be missing, and one that cannot be removed makes the second `open` fail.
-            let _ = env.disk.remove_file(&path);
-            let _ = env.disk.remove_file(&path.with_extension("bak"));
-            open()
-        });
-        let (file, loaded) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
+        let opened = ConfigFile::open_or_remove(&env.disk, &path, LEN_MAX, Ends::decode, "deleted topics may reappear");
+        let (file, ends) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
         let file = file.with_ballast_of(root);
-        let ends = loaded.into_value().unwrap_or_default();
+        let ends = ends.unwrap_or_default();
         Ok(DeletedTopics { saved: ends.clone(), ends, file, epoch: None, begun_anew: BTreeSet::new() })
     }
 

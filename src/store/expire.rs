@@ -118,10 +118,13 @@ impl Store {
         let mut expired = ExpiredQueues::default();
         for queue in self.queues.all() {
             let extent = queue.extent();
-            if extent.next > 0 && extent.last_end <= log_min {
+            // An empty queue may continue a deleted one, whose records are still to be copied.
+            let old_end = || self.old_end_position(queue.topic(), queue.id());
+            if extent.next > 0 && extent.last_end <= log_min && old_end() <= log_min {
                 expired.next.entry(queue.topic().to_string()).or_default().insert(queue.id(), extent.next);
             }
         }
+        self.add_expired_ends(&mut expired, log_min);
         expired
     }
 

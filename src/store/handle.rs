@@ -13,6 +13,7 @@ use super::error::{Refusal, StoreError};
 use super::holds::Holds;
 use super::index::IndexService;
 use super::lite::Lite;
+use super::old_ends::OldEndsFile;
 use super::options::{FlushMode, StoreOptions};
 use super::preload::Preload;
 use super::queues::Queues;
@@ -51,6 +52,7 @@ pub struct Store {
     /// The tombstones of deleted topics. The lock is held while their file is saved, and no other lock is taken
     /// meanwhile.
     pub(crate) deleted_topics: futures::lock::Mutex<DeletedTopics>,
+    pub(super) old_ends_file: futures::lock::Mutex<OldEndsFile>,
     /// Retention keeps the records from this position on, because some still wait for delivery. See [`Store::pin`].
     pub(crate) pinned: AtomicU64,
     /// Retention keeps the log from this position on, because the journal that stores the state of POP consumers still

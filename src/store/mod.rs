@@ -34,6 +34,7 @@ mod handle;
 pub(crate) mod holds;
 pub mod index;
 pub(crate) mod lite;
+mod old_ends;
 mod one_message;
 mod options;
 pub mod parked;

@@ -93,6 +93,11 @@ pub fn deleted_topics(root: &Path) -> PathBuf {
     root.join("deletedTopics")
 }
 
+/// metaq's own list of where deleted queues ended, see [`super::old_ends`]; RocketMQ ignores it.
+pub(crate) fn old_ends(root: &Path) -> PathBuf {
+    root.join("deletedQueues")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -290,7 +290,7 @@ fn a_registered_consumer_pulls_by_its_heartbeat() {
 #[test]
 fn a_new_groups_first_questions_and_pulls() {
     let mut broker = Broker::new();
-    let facts = QueueFacts { topic_exists: true, min: 0, max: 0, first_is_recent: false };
+    let facts = QueueFacts { topic_exists: true, min: 0, max: 0, is_young: true };
     assert_eq!(broker.offsets.query("cg_demo", ("TopicTest", 0), true, facts), Some(0));
     let topic = "TopicTest".into();
     let client = "c".into();

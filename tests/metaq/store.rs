@@ -12,6 +12,7 @@ mod expire;
 mod folder;
 mod log_end;
 mod mini_store;
+mod old_ends;
 mod opening;
 mod parked;
 mod power_cuts;

@@ -52,6 +52,8 @@ enum Fate {
     /// The message was handed out, and the broker may know of no commit of it.
     Forgotten,
     Missed(Cause),
+    /// The offset was used by a deleted topic of the same name.
+    Deleted,
 }
 
 /// One consumer group's account of one queue.
@@ -73,6 +75,13 @@ impl Account {
         self.position = self.position.min(end);
         self.fates.resize(end as usize, if self.has_begun { Fate::Owed } else { Fate::Optional });
         self.first = self.first.min(end);
+    }
+
+    /// Notes that the topic was deleted, and that the new one begins at `origin`.
+    pub fn continue_at(&mut self, origin: u64) {
+        self.fates = vec![Fate::Deleted; origin as usize];
+        self.first = origin;
+        self.position = origin;
     }
 
     /// Notes that retention has deleted the messages below `first`. A broadcasting group has no record of them.
@@ -222,7 +231,7 @@ impl Account {
                     Some(Fate::Missed(cause)) => *cause == miss.cause || has_expired,
                     Some(Fate::Stranded) => miss.cause == Cause::RemovedQueue,
                     Some(Fate::Optional | Fate::Forgotten) => is_out_of_reach,
-                    Some(Fate::NotOwed | Fate::Owed | Fate::Handed) | None => false,
+                    Some(Fate::NotOwed | Fate::Owed | Fate::Handed | Fate::Deleted) | None => false,
                 };
                 if !is_explained {
                     let finding = format!("the record has {miss:?}, but the fate of offset {offset} is {fate:?}");

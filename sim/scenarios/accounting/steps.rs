@@ -381,7 +381,9 @@ impl Model {
             self.groups.iter_mut().for_each(|group| group.member.drop_led_commits(broker));
         }
         for queue in Vec::from_iter(self.ranges.keys().copied()) {
-            self.set_end(queue, 0);
+            let origin = self.offset(queue.broker, requests::min_offset(TOPIC, queue.id)).await?;
+            self.ranges.insert(queue, origin..origin);
+            self.groups.iter_mut().for_each(|group| group.account(queue).continue_at(origin));
             // The new topic never had this queue, so an application that stores its offsets forgets that one.
             for group in self.groups.iter_mut().filter(|_| queue.id >= self.queue_count) {
                 group.member.cursors.remove(&queue);

@@ -117,10 +117,10 @@ async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
     group.cluster.ask(0, make_topic(1)).await?;
     script.over().await;
     world.sleep(Duration::from_millis(20)).await;
-    let start = match *random.pick(&[None, None, Some(0), Some(2), Some(6)]) {
+    let owed = match *random.pick(&[None, None, Some(0), Some(2), Some(6)]) {
         Some(offset) => {
             group.cluster.ask(0, requests::reset(GROUP, TOPIC, 0, Some(offset as u64), 0)).await?;
-            offset as u64
+            offset as u64..8
         }
         None => {
             group.cluster.ask(0, requests::delete_topic(TOPIC)).await?;
@@ -128,10 +128,10 @@ async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
             group.cluster.make_topic(0).await;
             routes_are_true(&group.cluster, Bounds::of(&plan).registered).await?;
             group.send(0, 8, 8).await?;
-            0
+            8..16
         }
     };
-    group.begin_anew(BTreeMap::from([(0, start)]), &mut old);
+    group.begin_anew(BTreeMap::from([(0, owed.start)]), &mut old);
     script.step(ANEW, &[(MASTER, master)]).await;
     group.promote().await?;
     sometimes!("a slave was promoted right after a POP group had begun anew");
@@ -139,7 +139,7 @@ async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
     group.cluster.make_topic(0).await;
     group.bring_back(master).await?;
 
-    let new = gets(&mut holder, Ask::of(0, 2_000), "a receive at the new master", &Vec::from_iter(start..8)).await?;
+    let new = gets(&mut holder, Ask::of(0, 2_000), "a receive at the new master", &Vec::from_iter(owed)).await?;
     expect("a change with a handle from before", late.change(&old[7], 0).await, Some(false))?;
     late.ack(&old).await;
     for handle in &new {

@@ -200,7 +200,7 @@ pub(crate) async fn shown(cluster: &Cluster, node: NodeId, topic: &str, id: u32)
     let address = format!("{}:{BROKER_PORT}", cluster.world.ip(node));
     let mut remote = Remote::new(cluster.world.env(cluster.admin), address);
     let mut found = Vec::new();
-    let mut next = 0;
+    let mut next = remote.call(requests::min_offset(topic, id), LIMIT).await.ok()?.ext("offset")?.parse().ok()?;
     loop {
         let pull = Pull::new("auditors", topic, id, next).command();
         let answer = remote.call(pull, LIMIT).await.ok()?;

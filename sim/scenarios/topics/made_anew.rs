@@ -58,6 +58,7 @@ async fn outlived(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let mut random = world.random("rounds");
     let mut member = Member { remote: connect(&cluster), offset: 0 };
+    let mut end = 0;
     for _ in 0..ROUNDS {
         cluster.ask(0, requests::make_topic(TOPIC, 1)).await?;
         let count = random.between(1, 12);
@@ -69,7 +70,12 @@ async fn outlived(world: World, plan: Arc<Plan>) -> Verdict {
         let mut unread = BTreeSet::new();
         for _ in 0..count {
             let message = world.next_message();
-            cluster.ask(0, send(TOPIC, message)).await?;
+            let answer = cluster.ask(0, send(TOPIC, message)).await?;
+            let offset = answer.ext("queueOffset").and_then(|offset| offset.parse::<u64>().ok());
+            if offset != Some(end) {
+                return Err(Violation::new(NOT_SKIPPED, format!("#{message} got the offset {offset:?}, not {end}")));
+            }
+            end += 1;
             unread.insert(message);
         }
         let stale = member.offset;

@@ -25,7 +25,7 @@ impl Tables {
     pub(crate) fn take_over_groups(&self, store: &Store, may_reuse: bool, may_lack_retries: bool) -> bool {
         let may_reuse = may_reuse && !self.node.env.canary(Canary::ReusedOffsetsTrusted);
         let mut effects = Vec::new();
-        self.begin_in_created_topics(None, &mut effects);
+        self.begin_in_created_topics(store, None, &mut effects);
         let mut broadcasting = BTreeSet::new();
         let mut begun = BTreeSet::new();
         for (group, topic, start) in self.groups().starts() {
@@ -52,7 +52,7 @@ impl Tables {
             may_lack_retries: may_lack_retries && !self.node.env.canary(Canary::LostRetriesPassed),
             slaves_serve: self.node.settings().pull.slave_read,
             is_log_empty: store.end().0 == 0,
-            end_of: &|topic, id| store.stored_end(topic, id),
+            offsets_of: &|topic, id| store.hold_origin(topic, id)..store.stored_end(topic, id),
             broadcasts: &|group, topic| broadcasting.contains(&(group.to_owned(), topic.to_owned())),
             now: self.node.now(),
             wall: self.node.wall(),
@@ -62,7 +62,12 @@ impl Tables {
 
     /// Calls [`Tables::begin_awaited`] for each awaited topic that exists, and returns those. With `seen`, looks only at
     /// the topics that have changed since that change of the topic table.
-    pub(crate) fn begin_in_created_topics(&self, seen: Option<u64>, out: &mut Vec<Effect>) -> Vec<String> {
+    pub(crate) fn begin_in_created_topics(
+        &self,
+        store: &Store,
+        seen: Option<u64>,
+        out: &mut Vec<Effect>,
+    ) -> Vec<String> {
         if self.groups().awaited_topics().next().is_none() {
             return Vec::new();
         }
@@ -70,13 +75,13 @@ impl Tables {
         let mut topics =
             seen.and_then(changed).unwrap_or_else(|| self.groups().awaited_topics().map(str::to_owned).collect());
         topics.retain(|topic| self.topic_directory.get(topic).is_some());
-        topics.iter().for_each(|topic| self.begin_awaited(topic, out));
+        topics.iter().for_each(|topic| self.begin_awaited(store, topic, out));
         topics
     }
 
-    /// Gives the position 0 to the groups that consumed an earlier topic of this name, or subscribed before it existed
+    /// Gives all of a topic to the groups that consumed an earlier topic of this name, or subscribed before it existed
     /// (INV-OFF-5).
-    pub(crate) fn begin_awaited(&self, topic: &str, out: &mut Vec<Effect>) {
+    pub(crate) fn begin_awaited(&self, store: &Store, topic: &str, out: &mut Vec<Effect>) {
         let groups = self.groups();
         let Some(view) = self.topic_directory.get(topic) else { return };
         let mut offsets = self.offsets();
@@ -85,11 +90,18 @@ impl Tables {
             // Release 0.6.0 has led a broadcasting group back under this name.
             let was_led = broadcasts && offsets.offsets(&format!("{group}@broadcast"), topic).next().is_some();
             for queue in (0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)) {
+                let origin = store.hold_origin(topic, queue.queue_id);
+                // The old end may be lost, or the members may have read another master's log beyond it.
                 if start.deletion.is_some_and(|deletion| deletion.is_outlived) && is_accounted(group) && !was_led {
-                    offsets.begin_anew(group, &queue, broadcasts, self.node.now(), self.node.wall());
+                    offsets.begin_anew((group, &queue), origin, broadcasts, self.node.now(), self.node.wall());
                 }
                 if !broadcasts {
-                    offsets.begin_at(group, &queue, First::provisional_if(start.readers == Readers::Choosing, 0), out);
+                    offsets.begin_at(
+                        group,
+                        &queue,
+                        First::provisional_if(start.readers == Readers::Choosing, origin),
+                        out,
+                    );
                 }
             }
         }

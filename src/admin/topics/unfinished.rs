@@ -65,7 +65,8 @@ async fn all_have(cluster: &Cluster, brokers: &[BrokerData], desired: &TopicConf
 /// user is warned, because the first message may already be in flight.
 pub async fn spreads_keys(cluster: &Cluster, topic: &str) -> bool {
     let stats = cluster.admin.topic_stats(topic).await;
-    let is_unused = stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.max_offset == 0));
+    let is_unused =
+        stats.is_ok_and(|stats| stats.offset_table.values().all(|queue| queue.min_offset >= queue.max_offset));
     if is_unused {
         note!(cluster, "warning: the keys of {topic} move to other queues; it has no message yet");
     }

@@ -41,8 +41,8 @@ pub(crate) struct TakeOver<'a> {
     /// Consumers may go on reading at a slave until their routes list this master.
     pub slaves_serve: bool,
     pub is_log_empty: bool,
-    /// The end of a topic's queue.
-    pub end_of: &'a dyn Fn(&str, i32) -> i64,
+    /// The offsets that a topic's queue has used, from its origin to its end.
+    pub offsets_of: &'a dyn Fn(&str, i32) -> Range<i64>,
     /// Whether a group broadcasts in a topic.
     pub broadcasts: &'a dyn Fn(&str, &str) -> bool,
     pub now: Millis,
@@ -163,7 +163,7 @@ impl OffsetTable {
     /// Sets each frontier to its queue's end, and marks that end as reused if it may be. Returns whether the table has
     /// changed.
     pub(crate) fn take_over(&mut self, take_over: TakeOver<'_>) -> bool {
-        let TakeOver { may_reuse, may_lack_retries, slaves_serve, is_log_empty, end_of, broadcasts, now, wall } =
+        let TakeOver { may_reuse, may_lack_retries, slaves_serve, is_log_empty, offsets_of, broadcasts, now, wall } =
             take_over;
         self.log_began = is_log_empty.then_some(wall);
         if may_reuse && !is_log_empty {
@@ -176,7 +176,8 @@ impl OffsetTable {
             for (topic, queues) in topics {
                 let broadcasts = broadcasts(group, topic);
                 for (queue_id, position) in queues.iter_mut().filter(|(id, _)| **id != LITE_QUEUE) {
-                    let end = end_of(topic, *queue_id);
+                    let Range { start: origin, end } = offsets_of(topic, *queue_id);
+                    position.raise_to_origin(origin);
                     position.frontier = if slaves_serve { Frontier::OPEN } else { Frontier::allowing(end) };
                     let committed = position.committed().filter(|_| may_lack_retries && !broadcasts);
                     let from = committed.map_or(end, |committed| committed.min(end));

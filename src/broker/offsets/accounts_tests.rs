@@ -41,7 +41,7 @@ fn after_a_crash() -> TakeOver<'static> {
         may_lack_retries: false,
         slaves_serve: false,
         is_log_empty: false,
-        end_of: &|_, _| 5,
+        offsets_of: &|_, _| 0..5,
         broadcasts: &|_, _| false,
         now: NOW,
         wall: WALL,
@@ -120,7 +120,7 @@ fn each_change_of_a_position_or_an_account_is_saved_and_copied_to_slaves() {
         ("a pull of missed messages", |table| _ = pull(table, QUEUE, 0, by(Reader::Pull))),
         ("a dismissal", |table| dismiss(table, 10..20, Seek)),
         ("progress by POP", |table| table.follow_ledger("g", &key(QUEUE), 45, &mut Vec::new())),
-        ("a mark of reused offsets", |table| table.begin_anew("g", &key(("t", 2)), false, NOW, WALL)),
+        ("a mark of reused offsets", |table| table.begin_anew(("g", &key(("t", 2))), 0, false, NOW, WALL)),
         ("its end after a day", |table| table.on_scan(NOW.plus(DAY_MS), WALL.plus(DAY_MS))),
     ];
     let mut master = begun(&[]);
@@ -328,7 +328,7 @@ fn a_group_that_tools_share_gets_no_account() {
 #[test]
 fn marks_leave_half_of_the_table_to_commits() {
     let mut table = OffsetTable::new(1, 4);
-    (0..4).for_each(|queue_id| table.begin_anew("other", &key(("t", queue_id)), true, NOW, WALL));
+    (0..4).for_each(|queue_id| table.begin_anew(("other", &key(("t", queue_id))), 0, true, NOW, WALL));
     commit(&mut table, QUEUE, 1);
     commit(&mut table, SECOND_QUEUE, 1);
 }
@@ -371,7 +371,7 @@ fn inv_acc_1_a_member_is_not_served_before_its_group_has_begun() {
 fn inv_acc_1_the_position_in_an_added_queue_is_saved_at_once() {
     let mut out = Vec::new();
     let mut table = begun(&[First::at(20)]);
-    table.on_queues_added(&Arc::from("t"), &[1], Vec::new(), &mut out);
+    table.on_queues_added(&Arc::from("t"), &[(1, 0)], Vec::new(), &mut out);
     assert_eq!(table.firm_offset("g", &key(SECOND_QUEUE)), Some(0));
     assert_eq!(out, [Effect::PersistOffsets]);
 }

@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | above a [reused offset](super::reuse), and this log has not given that client the offset | leads it back |
 //! | beyond the queue's end | leads it back to the frontier |
+//! | below the queue's oldest message, from a broadcasting member | leads it there, since some ignore PULL_OFFSET_MOVED |
 //! | above the position, on a new connection of a client that [drops failures](Visit::drops_failures) | leads it back to the position |
 //! | above the frontier, and a member's choice of its first offset | leads it back to the frontier |
 //! | above the frontier, from a push consumer | leads it back to the frontier |
@@ -494,6 +495,9 @@ impl Position {
         if let Some(offset) = dropped {
             crate::sometimes!("a member that drops failed messages was moved back after a lost connection");
             return Some(Target { offset, is_stale: false });
+        }
+        if visit.reader == Reader::Broadcasting && from < visit.min {
+            return Some(Target { offset: visit.min, is_stale: false });
         }
         // A broadcasting member is told of a reset once. This one has ignored that.
         let is_repeated = |led: &&Led| led.from == from && !led.has_followed && led.is_of(visit);

@@ -127,7 +127,7 @@ impl Master {
             may_lack_retries: false,
             slaves_serve: false,
             is_log_empty: false,
-            end_of: &|_, _| end,
+            offsets_of: &|_, _| 0..end,
             broadcasts: &|_, _| broadcasts,
             now: self.now,
             wall: self.wall(),
@@ -427,7 +427,7 @@ fn an_offset_that_was_told_of_a_deleted_topic_is_led_back_in_the_new_one() {
     let member = client(Reader::Pull, 2);
     master.table.on_told(member.connection, QUEUE, 7);
     master.table.remove_topic(QUEUE.0);
-    master.table.begin_anew("g", &key(), false, master.now, master.wall());
+    master.table.begin_anew(("g", &key()), 0, false, master.now, master.wall());
     master.table.begin_at("g", &key(), First::at(0), &mut Vec::new());
     assert_eq!(master.pull(&member, 7, None), Err(Lead::Moved(0)));
 }

@@ -59,9 +59,16 @@ impl OffsetTable {
         self.count < self.limit / 2 && self.committed_offset(group, &queue.topic, queue.queue_id).is_none()
     }
 
-    /// Marks all offsets of a queue as reused, because its topic was deleted and created again. Call it before the group
-    /// gets its position there.
-    pub(crate) fn begin_anew(&mut self, group: &str, queue: &QueueKey, broadcasts: bool, now: Millis, wall: Millis) {
+    /// Marks the offsets of a queue as reused, `from` its origin on, because the group has read another queue of this name.
+    /// Call it before the group gets its position there.
+    pub(crate) fn begin_anew(
+        &mut self,
+        (group, queue): (&str, &QueueKey),
+        from: i64,
+        broadcasts: bool,
+        now: Millis,
+        wall: Millis,
+    ) {
         if !self.may_begin(group, queue) || self.canaries.has(Canary::StaleOffsetCounts) {
             return;
         }
@@ -69,7 +76,7 @@ impl OffsetTable {
         let reuse = &mut position.account().reuse;
         if reuse.is_none() {
             crate::sometimes!("a group that outlived its topic began anew");
-            *reuse = Some(Reuse::mark(None, 0, broadcasts, now, wall));
+            *reuse = Some(Reuse::mark(None, from, broadcasts, now, wall));
             self.on_marked(now);
         }
     }
@@ -79,17 +86,17 @@ impl OffsetTable {
     pub(crate) fn begin_in_retries(&mut self, group: &str, queue: &QueueKey, offset: i64, visit: &Visit<'_>) {
         let is_foreign = offset > visit.min && visit.shares_offsets() && self.frontier(group, queue).is_none();
         if is_foreign && group_of_retry_topic(&queue.topic) == Some(group) {
-            self.begin_anew(group, queue, false, visit.now, visit.wall);
+            self.begin_anew((group, queue), 0, false, visit.now, visit.wall);
             self.begin_at(group, queue, First::at(visit.min), &mut Vec::new());
         }
     }
 
-    /// Gives the groups that consume a topic the position 0 in its `added` queues, however late they first read them.
-    /// `groups` names further consuming groups, which may have no position here yet.
+    /// Gives the groups that consume a topic their positions in its `added` queues, however late they first read them.
+    /// Each queue's id comes with its first offset. `groups` names further consuming groups, which may have no position here yet.
     pub(crate) fn on_queues_added(
         &mut self,
         topic: &Arc<str>,
-        added: &[i32],
+        added: &[(i32, i64)],
         mut groups: Vec<Arc<str>>,
         out: &mut Vec<Effect>,
     ) {
@@ -99,8 +106,11 @@ impl OffsetTable {
         groups.extend(self.groups_of(topic).cloned());
         for group in &groups {
             crate::sometimes!("a group was owed an added queue from its beginning");
-            let first = First::provisional_if(self.is_all_provisional(group, topic), 0);
-            added.iter().for_each(|id| self.begin_at(group, &QueueKey::new(Arc::clone(topic), *id), first, out));
+            let is_provisional = self.is_all_provisional(group, topic);
+            for &(id, origin) in added {
+                let first = First::provisional_if(is_provisional, origin);
+                self.begin_at(group, &QueueKey::new(Arc::clone(topic), id), first, out);
+            }
         }
         if !groups.is_empty() && !out.contains(&Effect::PersistOffsets) {
             out.push(Effect::PersistOffsets);
@@ -210,6 +220,17 @@ impl Position {
         let Some(account) = &mut self.account else { return false };
         account.is_choosing = false;
         account.provisional.take().is_some()
+    }
+
+    /// Raises a position that was copied from a deleted topic to the `origin` of the queue that continues it.
+    pub(super) fn raise_to_origin(&mut self, origin: i64) {
+        if self.committed().is_some_and(|offset| offset < origin) {
+            self.follow_reset(None);
+            self.set(origin);
+        }
+        if let Some(provisional) = self.account.as_mut().and_then(|account| account.provisional.as_mut()) {
+            provisional.owed_from = provisional.owed_from.max(origin);
+        }
     }
 
     /// Takes back a member's choice of its first offset, so that its next pull above `owed_from` is led back.

@@ -90,8 +90,8 @@ pub struct QueueFacts {
     pub min: i64,
     /// The next offset to be written.
     pub max: i64,
-    /// The queue's first message is recent, that is, presumably still in memory.
-    pub first_is_recent: bool,
+    /// The queue has had no message, or its very first one is recent, that is, presumably still in memory.
+    pub is_young: bool,
 }
 
 /// The parts of a pull request that affect the offset table.
@@ -251,7 +251,7 @@ impl OffsetTable {
 
     /// QUERY_CONSUMER_OFFSET. `None` is QUERY_NOT_FOUND, on which clients apply their start policy.
     ///
-    /// A group that has never committed in a queue begins at 0 while the queue's first message is recent. Unlike in
+    /// A group that has never committed in a queue begins with its first message while that is recent. Unlike in
     /// RocketMQ, it also does while the queue is empty: there, a message sent between this response and the client's
     /// next request was skipped. A retry queue always begins at its first message, because all of its messages
     /// await a retry.
@@ -269,8 +269,7 @@ impl OffsetTable {
         if self.canaries.has(Canary::NewGroupAtEnd) {
             return Some(facts.max);
         }
-        let young = facts.min <= 0 && (facts.max <= 0 || facts.first_is_recent);
-        young.then_some(0)
+        facts.is_young.then_some(facts.min)
     }
 
     /// Resets a group's offset to `target`. Commits from before the reset are ignored until the group has moved there.

@@ -1,6 +1,6 @@
 //! Catches an offset that a client has kept from a part of the log that is gone (INV-ACC-2).
 //!
-//! Offsets are *reused* after a lost tail, a forced election or a restore, and in a topic that is created again. A
+//! Offsets are *reused* after a lost tail, a forced election or a restore, also those of a deleted topic's end. A
 //! master cannot always tell that this has happened, so it marks the end of each queue whenever it may have. Above that
 //! mark, a client may bring only an offset that this log has given it. Without a loss, no client has any other.
 

@@ -22,7 +22,7 @@ fn pull(table: &mut OffsetTable, from: i64, commit: Option<i64>, by: &Arc<str>) 
 }
 
 fn facts(min: i64, max: i64) -> QueueFacts {
-    QueueFacts { topic_exists: true, min, max, first_is_recent: true }
+    QueueFacts { topic_exists: true, min, max, is_young: true }
 }
 
 #[test]
@@ -108,9 +108,8 @@ fn an_empty_queue_begins_at_0() {
     let query = |topic, zero, facts| table.query("g", (topic, 0), zero, facts);
     assert_eq!(query("t", true, facts(0, 0)), Some(0), "never written");
     assert_eq!(query("t", true, facts(0, 9)), Some(0), "young");
-    assert_eq!(query("t", true, QueueFacts { first_is_recent: false, ..facts(0, 9) }), None, "old");
-    assert_eq!(query("t", true, facts(5, 9)), None, "its head has expired");
-    assert_eq!(query("t", true, facts(9, 9)), None, "all of it has expired");
+    assert_eq!(query("t", true, QueueFacts { is_young: false, ..facts(0, 9) }), None, "old");
+    assert_eq!(query("t", true, facts(5, 9)), Some(5), "it continues a deleted queue");
     assert_eq!(query("t", false, facts(0, 0)), None, "not wanted");
     assert_eq!(query("t", true, QueueFacts { topic_exists: false, ..facts(0, 0) }), None);
 }
@@ -119,7 +118,7 @@ fn an_empty_queue_begins_at_0() {
 #[test]
 fn a_retry_queue_begins_at_its_first_message() {
     let table = table();
-    let old = QueueFacts { first_is_recent: false, ..facts(3, 9) };
+    let old = QueueFacts { is_young: false, ..facts(3, 9) };
     assert_eq!(table.query("g", ("%RETRY%g", 0), true, old), Some(3));
 }
 

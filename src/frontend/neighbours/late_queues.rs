@@ -134,7 +134,7 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
     let mut has_seeded = false;
     // If a group consumed an earlier topic of the same name, mark the offsets as reused before giving it a position.
     for topic in rules.topics() {
-        tables.begin_awaited(topic, &mut effects);
+        tables.begin_awaited(&log.store, topic, &mut effects);
     }
     for (topic, group) in consumers(neighbour, &theirs.offsets) {
         let Some(queues) = rules.queues_to_seed(&topic) else { continue };
@@ -165,7 +165,8 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
                     starts.was_young(&lane, log.queue(&topic, queue.queue_id), log_end).await.then_some(zero)
                 }
             };
-            if let Some((start, First { offset: 1.., .. })) = start.zip(first)
+            if let Some((start, first)) = start.zip(first)
+                && first.offset > log.store.origin(&topic, queue.queue_id)
                 && tables.group_directory.get(&group).is_none()
             {
                 // Record the start too: without it, this offset could stand for a start at any earlier time.

@@ -94,8 +94,8 @@ pub(crate) async fn save_topics(
         for old in before {
             let queues = topics.get(old.name()).map_or(0, |new| new.read_queues());
             // A queue with messages was removed earlier. A group without a position there begins by its start.
-            let is_empty = |id: &i32| log.store.stored_end(old.name(), *id) == 0;
-            let added = Vec::from_iter((old.read_queues()..queues).filter(is_empty));
+            let origins = (old.read_queues()..queues).map(|id| (id, log.store.hold_origin(old.name(), id)));
+            let added = Vec::from_iter(origins.filter(|(id, origin)| log.store.stored_end(old.name(), *id) == *origin));
             let groups = poppers.get(&**old.name()).cloned().unwrap_or_default();
             tables.offsets().on_queues_added(old.name(), &added, groups, &mut effects);
             if queues != old.read_queues() {

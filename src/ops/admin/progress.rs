@@ -93,9 +93,13 @@ impl Progress {
     }
 
     /// Iterates over the committed and pulled offsets of the first `count` queues, and of removed queues that still
-    /// have unconsumed messages.
-    fn rows(&self, count: i32) -> impl Iterator<Item = (i32, &(i64, i64))> {
-        (0..).zip(&self.queues).filter(move |(id, _)| *id < count || self.removed.binary_search(id).is_ok())
+    /// have unconsumed messages. A group without an offset stands at its queue's origin.
+    fn rows<'a>(&'a self, store: &'a Store, count: i32) -> impl Iterator<Item = (i32, (i64, i64))> + 'a {
+        let rows = (0..).zip(&self.queues).filter(move |(id, _)| *id < count || self.removed.binary_search(id).is_ok());
+        rows.map(|(id, &(committed, pulled))| {
+            let origin = store.origin(self.topic.name(), id);
+            (id, (committed.max(origin), pulled.max(origin)))
+        })
     }
 
     /// Takes the offsets from the POP state in the queues that the group consumes by POP. The lag there is the
@@ -122,7 +126,7 @@ impl Progress {
         &'a self,
         store: &'a Store,
     ) -> impl Iterator<Item = (QueueProgress, Option<Arc<ConsumeQueue>>)> + 'a {
-        self.rows(self.topic.read_queues()).map(|(id, &(committed, pulled))| {
+        self.rows(store, self.topic.read_queues()).map(|(id, (committed, pulled))| {
             let stored = store.queue(self.topic.name(), id as u32);
             let (begin, end) =
                 stored.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
@@ -326,13 +330,13 @@ fn add(
     queues: i32,
 ) -> Result<(), BrokerError> {
     let topic = progress.topic.name();
-    for (id, (committed, pulled)) in progress.rows(queues) {
+    for (id, (committed, pulled)) in progress.rows(store, queues) {
         let queue = store.queue(topic, id as u32);
         let offset = OffsetWrapper {
             broker_offset: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
-            consumer_offset: *committed,
+            consumer_offset: committed,
             last_timestamp: stored_at(store, queue.as_deref(), committed - 1)?.map_or(0, |time| time.0),
-            pull_offset: *pulled,
+            pull_offset: pulled,
         };
         stats.offset_table.insert(message_queue(broker, topic, id), offset);
     }

@@ -131,8 +131,7 @@ impl Starts<'_> {
         Ok(saved.await?)
     }
 
-    /// [`Starts::begin`] for a gRPC consumer that subscribed at the time `subscribed`. Its SDK keeps no order unless the
-    /// broker says so, so a group that the broker has created becomes orderly in an ordered topic.
+    /// [`Starts::begin`] for a gRPC consumer that subscribed at the time `subscribed`.
     pub(crate) async fn subscribe(
         self,
         lane: &Lane,
@@ -140,6 +139,13 @@ impl Starts<'_> {
         topic: &str,
         subscribed: i64,
     ) -> Result<(), BrokerError> {
+        self.keep_order(group, topic).await?;
+        self.begin(lane, group, topic, RequestedStart::new(Wish::Last, subscribed)).await
+    }
+
+    /// Call it before a consumer receives that keeps no order unless the broker says so. A group that the broker has
+    /// created becomes orderly when it begins in an ordered topic.
+    pub(crate) async fn keep_order(self, group: &str, topic: &str) -> Result<(), BrokerError> {
         let Starts { node, tables, .. } = self;
         let is_ordered = |view: Arc<TopicView>| {
             let config = view.config();
@@ -154,7 +160,7 @@ impl Starts<'_> {
             tables.groups().make_orderly(group, node.wall(), &mut effects);
             tables.apply(effects).await?;
         }
-        self.begin(lane, group, topic, RequestedStart::new(Wish::Last, subscribed)).await
+        Ok(())
     }
 
     /// Call this before an offset reset. If the group has begun in the topic, or its `start` attribute says where it
@@ -185,7 +191,7 @@ impl Starts<'_> {
             let mut offsets = tables.offsets();
             // A member that is older than the log is owed all of it, and may bring an offset of another store.
             if from > visit.min && offsets.log_began().is_some_and(|began| requested.is_before(began)) {
-                offsets.begin_anew(group, queue, true, visit.now, visit.wall);
+                offsets.begin_anew((group, queue), 0, true, visit.now, visit.wall);
             }
             return false;
         }
@@ -204,7 +210,7 @@ impl Starts<'_> {
             requested = requested.or_earlier(visit.wall.0 - LOOK_BACK_MS);
         }
         self.record(&mut tables.groups(), group, topic, requested, &mut effects);
-        tables.begin_awaited(topic, &mut effects);
+        tables.begin_awaited(&self.log.store, topic, &mut effects);
         let has_just_begun = !self.unset_queues(group, topic).is_empty();
         if self.stored(group, topic).is_some_and(|start| start.readers == Readers::Choosing) {
             let mut offsets = tables.offsets();
@@ -324,8 +330,7 @@ impl Starts<'_> {
             return None;
         }
         let has_begun = own.is_some_and(|start| start.readers != Readers::Broadcasting);
-        let highest_offset =
-            if has_begun { None } else { tables.offsets().offsets(group.name(), topic).map(|(_, it)| it).max() };
+        let highest_offset = if has_begun { None } else { self.highest_offset(group.name(), topic) };
         let moment = Moment {
             wall: node.wall(),
             log_end: log.store.confirmed().0,
@@ -342,9 +347,14 @@ impl Starts<'_> {
         Some(GroupStart { is_topics_first: start.with_young && self.is_first_group(group.name(), topic), ..start })
     }
 
+    /// The highest of the group's offsets in the topic, each counted from the origin of its queue.
+    fn highest_offset(self, group: &str, topic: &str) -> Option<i64> {
+        self.tables.offsets().offsets(group, topic).map(|(id, offset)| offset - self.log.store.origin(topic, id)).max()
+    }
+
     /// Whether the topic has messages, and no other group has a position in it. Nobody else will consume them then.
     fn is_first_group(self, group: &str, topic: &str) -> bool {
-        let has_messages = || self.log.store.queues_of(topic).iter().any(|queue| queue.max().0 > 0);
+        let has_messages = || self.log.store.queues_of(topic).iter().any(|queue| queue.max() > queue.origin());
         let is_other = |other: &Arc<str>| **other != *group && is_accounted(other);
         is_accounted(group)
             && has_starts(topic)
@@ -365,7 +375,7 @@ impl Starts<'_> {
     pub(crate) fn known(self, group: &str, topic: &str) -> Option<GroupStart> {
         let view = self.tables.group_directory.get(group)?;
         self.stored(group, topic).or_else(|| {
-            let has_advanced = self.tables.offsets().offsets(group, topic).any(|(_, offset)| offset > 0);
+            let has_advanced = self.highest_offset(group, topic) > Some(0);
             let wish = self.tables.clients().consumers.wish(group, topic);
             let requested = wish.or(has_advanced.then(|| RequestedStart::new(Wish::Last, 0)))?;
             self.start_for(&view, topic, (view.start_policy(), requested), None)

@@ -2,7 +2,7 @@
 //!
 //! A queue is *young* if it is empty, or its very first message is still stored and *recent*: so close to the log's end
 //! that it counts as in memory (`accessMessageInMemoryMaxRatio`). A group's first position is the first message stored
-//! after its start, at any master. In a queue that was young at that time, it is 0. A group that has not begun has no
+//! after its start, at any master. In a queue that was young at that time, it is the first message. A group that has not begun has no
 //! position: it would read all of a queue that is young now, and in other queues its member chooses. For a topic's first
 //! group, every queue is young, and begins with its oldest message.
 
@@ -17,7 +17,6 @@ use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::ops::admin::runtime::earliest_store_time;
 use crate::ops::offsets;
-use crate::proto::QueueOffset;
 use crate::proto::body::group_history::{GroupStart, Readers};
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::message::system::UNSEEDED_GROUP;
@@ -42,7 +41,7 @@ impl Starts<'_> {
         let topic = &*queue.topic;
         // Consumers that start from a timestamp search for their first offset only if this query returns none.
         let searches = !is_retry_topic(topic)
-            && offsets::max(log, topic, queue.queue_id).0 > 0
+            && log.queue(topic, queue.queue_id).is_some_and(|it| it.max() > it.origin())
             && tables.clients().consumers.begins_by_time(group)
             && !self.is_unseeded(topic);
         let takes_young = zero_if_none && !searches;
@@ -73,7 +72,7 @@ impl Starts<'_> {
             (true, true) if self.stored(group, topic).is_some_and(|start| start.is_topics_first) => {
                 self.committed(group, queue)
             }
-            (true, true) => self.is_young(lane, queue).await.then_some(0),
+            (true, true) => self.is_young(lane, queue).await.then(|| log.store.origin(topic, queue.queue_id)),
             (true, false) => None,
         };
         if chooses && found.is_none() {
@@ -160,7 +159,7 @@ impl Starts<'_> {
         let Starts { log, tables, .. } = self;
         let mut effects = Vec::new();
         if self.stored(group, topic).is_some_and(|start| start.deletion.is_some()) {
-            tables.begin_awaited(topic, &mut effects);
+            tables.begin_awaited(&log.store, topic, &mut effects);
         }
         let queues = self.unset_queues(group, topic);
         let Some(own) = self.shared_start(group, topic).filter(|_| !queues.is_empty()) else {
@@ -192,7 +191,9 @@ impl Starts<'_> {
     /// Writes the group's first position in `queue`, unless it already has one.
     pub(crate) fn write(self, group: &str, queue: &QueueKey, first: First, out: &mut Vec<Effect>) {
         let end = offsets::max(self.log, &queue.topic, queue.queue_id).0 as i64;
-        let first = First { offset: first.offset.min(end), choice: first.choice.map(|choice| choice.min(end)) };
+        let origin = self.log.store.hold_origin(&queue.topic, queue.queue_id);
+        let within = |offset: i64| offset.min(end).max(origin);
+        let first = First { offset: within(first.offset), choice: first.choice.map(within) };
         let mut offsets = self.tables.offsets();
         if self.tables.topic_directory.get(&queue.topic).is_some() {
             offsets.begin_at(group, queue, first, out);
@@ -285,17 +286,18 @@ impl Starts<'_> {
         let Starts { node, log, .. } = self;
         let chooses = start.readers == Readers::Choosing;
         let queue = log.queue(&key.topic, key.queue_id);
+        let origin = queue.as_ref().map_or(0, |queue| queue.origin().0 as i64);
         if node.env.canary(Canary::NewGroupAtEnd) && start.with_young {
             return Ok(First::at(queue.map_or(0, |queue| queue.max().0 as i64)));
         }
         // Until the other replica groups have reported which groups consume a new topic, any group may need all of it.
         if (start.with_young || chooses) && self.is_unseeded(&key.topic) && self.was_young(lane, queue.clone(), 0).await
         {
-            return Ok(First::provisional_if(chooses, 0));
+            return Ok(First::provisional_if(chooses, origin));
         }
         let is_young = start.with_young && self.was_young(lane, queue, start.log_end).await;
         if is_young && !chooses {
-            return Ok(First::at(0));
+            return Ok(First::at(origin));
         }
         let after_start = self.first_after_start(lane, key, start).await?;
         let is_topics_first = start.with_young && start.is_topics_first;
@@ -331,7 +333,7 @@ impl Starts<'_> {
         Ok(in_bucket.map_err(|error| store_failure(&error))?.min(first).0 as i64)
     }
 
-    /// Returns the group's position. If it has none and `takes_young`, returns 0 in a young queue.
+    /// Returns the group's position. If it has none and `takes_young`, returns the first offset of a young queue.
     async fn stored_or_young(
         self,
         lane: &Lane,
@@ -341,16 +343,16 @@ impl Starts<'_> {
     ) -> Result<Option<i64>, BrokerError> {
         let Starts { log, tables, .. } = self;
         let (topic, queue_id) = (&*key.topic, key.queue_id);
-        let first_is_recent = takes_young && self.committed(group, key).is_none() && self.is_young(lane, key).await;
+        let is_young = takes_young && self.committed(group, key).is_none() && self.is_young(lane, key).await;
         let queue = log.queue(topic, queue_id);
         // A group must get all its retries, including those in object storage. In other topics, a queue whose first
-        // message is only in object storage is too old to be read from offset 0.
+        // message is only in object storage is too old to be read whole.
         let min = |queue: &ConsumeQueue| if is_retry_topic(topic) { log.store.oldest(queue) } else { queue.min() };
         let facts = QueueFacts {
             topic_exists: tables.topic_directory.get(topic).is_some_and(|it| it.has_queue(queue_id) || queue.is_some()),
             min: queue.as_ref().map_or(0, |queue| min(queue).0 as i64),
             max: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
-            first_is_recent,
+            is_young,
         };
         if self.committed(group, key).is_none() && !tables.offsets().knows_who_is_new() {
             // This slave has not copied its master's offsets yet. Return an error instead of "no offset", which would
@@ -370,9 +372,9 @@ impl Starts<'_> {
     /// Whether the queue is empty, or its first message is still stored and counted as in memory
     /// (`accessMessageInMemoryMaxRatio`) when the log ended at `log_end`.
     pub(crate) async fn was_young(self, lane: &Lane, queue: Option<Arc<ConsumeQueue>>, log_end: u64) -> bool {
-        let Some(queue) = queue.filter(|queue| queue.max().0 > 0) else { return true };
+        let Some(queue) = queue.filter(|queue| queue.max() > queue.origin()) else { return true };
         let store = Arc::clone(&self.log.store);
-        queue.min().0 == 0 && lane.run(move || store.was_recent(&queue, QueueOffset(0), log_end)).await
+        queue.min() == queue.origin() && lane.run(move || store.was_recent(&queue, queue.origin(), log_end)).await
     }
 
     fn is_unseeded(self, topic: &str) -> bool {

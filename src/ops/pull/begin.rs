@@ -195,13 +195,13 @@ impl PullParameters<'_> {
 
     /// Returns the offset that this pull commits, if any. An offset beyond the queue's end is ignored: see
     /// `offsets::check_commit`. A pull that starts beyond the end commits nothing either, because its client's offsets
-    /// refer to other messages.
+    /// refer to other messages. An offset of a deleted topic counts as the origin of the queue that continues it.
     fn commit(&self, queue: Option<&ConsumeQueue>, slave: bool) -> Option<i64> {
         let end = queue.map_or(0, |queue| queue.stored_end().0 as i64);
         // A slave's queue may lag behind what its groups have consumed at the master.
         let max = if slave { i64::MAX } else { end };
         (self.request.commits() && self.from <= max && (0..=max).contains(&self.commit_offset))
-            .then_some(self.commit_offset)
+            .then(|| self.commit_offset.max(queue.map_or(0, |queue| queue.origin().0 as i64)))
     }
 
     /// Returns the read limits: the client's requested maximums, and those of the broker's settings.

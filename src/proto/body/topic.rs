@@ -135,6 +135,11 @@ pub struct ExpiredQueues {
     pub next: BTreeMap<String, BTreeMap<u32, u64>>,
 }
 
+impl ExpiredQueues {
+    /// Precedes the name of a deleted topic. No topic has such a name, so a release that keeps no ends passes it over.
+    pub(crate) const DELETED: &str = "deleted/";
+}
+
 /// Body of UPDATE_AND_CREATE_TOPIC_LIST (18).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

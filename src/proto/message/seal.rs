@@ -32,6 +32,9 @@ const PROPERTY_SIZE: usize = SIZE - PROPERTY_AT;
 const LAST: u8 = b'|';
 /// The link of a record that the log must not end with.
 const CONTINUED: u8 = b'~';
+/// The same two links in the first record of a queue that continues a deleted one.
+const LAST_AT_ORIGIN: u8 = b'{';
+const CONTINUED_AT_ORIGIN: u8 = b'}';
 
 /// What a record's seal says about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +92,15 @@ pub(crate) fn link_to_next(record: &mut [u8]) {
     }
 }
 
+/// Notes in the seal from [`reserve`] that the earlier offsets of the record's queue are those of a deleted topic.
+#[cold]
+pub(crate) fn mark_origin(record: &mut [u8]) {
+    if let Some(at) = reserved_at(record) {
+        let link = &mut record[at + LINK_AT];
+        *link = if is_continued_link(*link) { CONTINUED_AT_ORIGIN } else { LAST_AT_ORIGIN };
+    }
+}
+
 /// Fills in the blank seal of a record. No byte of the record may change afterwards.
 #[inline]
 pub fn fill(record: &mut [u8]) {
@@ -131,7 +143,18 @@ pub(crate) fn check(view: &RecordView<'_>) -> Seal {
 /// Whether the next record belongs to the same batch, so that a log which ends with this one has half a batch.
 #[inline]
 pub fn is_continued(view: &RecordView<'_>) -> bool {
-    own_at(view).is_some_and(|at| view.bytes[at + LINK_AT] == CONTINUED)
+    own_at(view).is_some_and(|at| is_continued_link(view.bytes[at + LINK_AT]))
+}
+
+#[inline]
+fn is_continued_link(link: u8) -> bool {
+    matches!(link, CONTINUED | CONTINUED_AT_ORIGIN)
+}
+
+/// Whether the record has the mark of [`mark_origin`].
+#[inline]
+pub(crate) fn is_origin(view: &RecordView<'_>) -> bool {
+    own_at(view).is_some_and(|at| matches!(view.bytes[at + LINK_AT], LAST_AT_ORIGIN | CONTINUED_AT_ORIGIN))
 }
 
 /// A record's properties without its own seal, and without any that a copy has carried along.
@@ -177,7 +200,8 @@ fn is_own(view: &RecordView<'_>, seal: &[u8]) -> bool {
 
 #[inline]
 fn has_link(seal: &[u8]) -> bool {
-    matches!(seal[LINK_AT], LAST | CONTINUED) && seal[LINK_AT + 1] == VALUE_END as u8
+    matches!(seal[LINK_AT], LAST | CONTINUED | LAST_AT_ORIGIN | CONTINUED_AT_ORIGIN)
+        && seal[LINK_AT + 1] == VALUE_END as u8
 }
 
 #[inline]

@@ -99,8 +99,8 @@ impl Queue {
         }
         if self.superseded > 0 {
             let what = format!(
-                "{} older records have no entry because newer ones reuse their offsets: the topic was deleted and \
-                 recreated, or offsets were reassigned after a crash",
+                "{} older records have no entry: their topic was deleted and created again, or their offsets were \
+                 reassigned after a crash",
                 self.superseded
             );
             report.add(Severity::Note, self.files.directory(), 0, what);

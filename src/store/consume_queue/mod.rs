@@ -38,6 +38,7 @@ pub struct ConsumeQueue {
     id: u32,
     /// Distinguishes the queues of one store, also those of a topic that was deleted and made again.
     serial: u32,
+    origin: AtomicU64,
     min: AtomicU64,
     max: AtomicU64,
     next: AtomicU64,
@@ -70,6 +71,7 @@ impl ConsumeQueue {
             topic,
             id,
             serial,
+            origin: AtomicU64::new(0),
             min: AtomicU64::new(0),
             max: AtomicU64::new(0),
             next: AtomicU64::new(0),
@@ -89,7 +91,18 @@ impl ConsumeQueue {
 
     /// The first message that can be read; equal to [`ConsumeQueue::max`] if there is none.
     pub fn min(&self) -> QueueOffset {
-        QueueOffset(self.min.load(Ordering::Acquire))
+        QueueOffset(self.min.load(Ordering::Acquire)).max(self.origin())
+    }
+
+    /// The offset of the queue's very first message: 0, or the end of a deleted topic of the same name. Once that message
+    /// has left the local log, a restart resets it to 0.
+    pub(crate) fn origin(&self) -> QueueOffset {
+        // At a slave, the deleted topic's last messages may still be unconfirmed.
+        QueueOffset(self.origin.load(Ordering::Acquire)).min(self.max())
+    }
+
+    pub(crate) fn raise_origin(&self, origin: u64) {
+        self.origin.fetch_max(origin, Ordering::AcqRel);
     }
 
     /// One above the last message that consumers may see.
@@ -170,6 +183,7 @@ impl ConsumeQueue {
     /// `first_file` on.
     pub(crate) fn restore(&self, extent: QueueExtent, first_file: Option<u64>) {
         *self.tail() = Tail::restored(extent, first_file);
+        self.origin.fetch_min(extent.min, Ordering::AcqRel);
         self.min.store(extent.min, Ordering::Release);
         self.next.store(extent.next, Ordering::Relaxed);
         self.max.store(extent.next, Ordering::Release);
@@ -225,6 +239,7 @@ impl ConsumeQueue {
         };
         let written_beyond = self.tail().cut(next, last_end);
         self.set_next(next);
+        self.origin.fetch_min(next, Ordering::AcqRel);
         if written_beyond {
             let bases = files.bases(self)?;
             files.cut(self, next * CQ_UNIT_SIZE as u64, &bases)?;

@@ -164,15 +164,19 @@ fn replay_record(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record
     if number > i64::MAX as u64 / 20 {
         return Ok(());
     }
+    let born_at = recovery.deleted.of(&topic);
+    if at < born_at {
+        recovery.queues.note_deleted_record(&topic, id, number, &entry);
+        return Ok(());
+    }
     let replay = match replays.get(&topic, id) {
         Some(replay) => replay,
         None => {
-            let born_at = recovery.deleted.of(&topic);
-            if at < born_at || !crate::store::paths::is_directory_name(&topic) {
+            if !crate::store::paths::is_directory_name(&topic) {
                 return Ok(());
             }
             let queue = recovery.queues.get_or_create(&topic, id).map_err(io::Error::other)?;
-            replays.insert(QueueReplay::find(queue, &recovery.files, recovery.exit, born_at)?)
+            replays.insert(QueueReplay::find(queue, &recovery.files, recovery.exit)?)
         }
     };
     replay.on_record(&recovery.files, recovery.log_range().0, number, &entry)

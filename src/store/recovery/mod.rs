@@ -32,6 +32,7 @@ use super::deleted_topics::Ends;
 use super::derive;
 use super::error::{OpenError, is_out_of_space};
 use super::index::{IndexGeometry, IndexOptions, IndexService};
+use super::old_ends::OldEnd;
 use super::options::StoreOptions;
 use super::paths;
 use super::queue_table::QueueTable;
@@ -201,7 +202,10 @@ impl Recovery<'_> {
                 continue;
             }
             if let Some(table) = &mut table {
-                table.queues.retain(|(named, _), _| named != topic);
+                let of_topic = (Arc::clone(topic), 0)..=(Arc::clone(topic), u32::MAX);
+                for ((_, id), extent) in table.queues.extract_if(of_topic, |_, _| true) {
+                    self.queues.note_end(topic, id, OldEnd::of(extent, self.log_range().0));
+                }
             }
             let directory = queue_dir.join(&**topic);
             if self.env.disk.exists(&directory) {
@@ -222,7 +226,7 @@ impl Recovery<'_> {
         let mut find = |topic: &str, id: u32| -> io::Result<()> {
             if replays.get(topic, id).is_none() {
                 let queue = self.queues.get_or_create(topic, id).map_err(io::Error::other)?;
-                replays.insert(QueueReplay::find(queue, &self.files, self.exit, self.deleted.of(topic))?);
+                replays.insert(QueueReplay::find(queue, &self.files, self.exit)?);
             }
             Ok(())
         };

@@ -26,6 +26,7 @@ use crate::store::fetched::Fetched;
 use crate::store::handle::{Counters, Store};
 use crate::store::index::IndexService;
 use crate::store::lite::{self, Lite};
+use crate::store::old_ends::OldEndsFile;
 use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
@@ -96,7 +97,8 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     let segments = segments::load(env, &options, &mut repairs).await?;
     let files_max = if env.buggify(BuggifySite::FewOpenQueueFiles) { 2 } else { options.open_queue_files_max };
     let files = QueueFiles::new(Arc::clone(&env.disk), options.root.clone(), options.queue_file_size, files_max);
-    let queues = Queues::new(usize::MAX);
+    let (old_ends_file, old_ends) = OldEndsFile::open(env, &options.root)?;
+    let queues = Queues::new(usize::MAX, old_ends);
     let deleted = match env.canary(Canary::ReviveDeletedTopics) {
         true => Ends::default(),
         false => deleted_topics.ends().clone(),
@@ -182,6 +184,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         queue_table_end: AtomicU64::new(table_end),
         queues_changed: AtomicBool::new(false),
         deleted_topics: futures::lock::Mutex::new(deleted_topics),
+        old_ends_file: futures::lock::Mutex::new(old_ends_file),
         pinned: AtomicU64::new(u64::MAX),
         journal_pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),
@@ -198,6 +201,8 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
         counters: Counters::default(),
         lock: Mutex::new(Some(Box::new(locks))),
     });
+    let queue_dir = paths::consume_queue_dir(store.root());
+    store.continue_at_old_ends().await.map_err(OpenError::io("read or write consume queues under", &queue_dir))?;
     store.open_lite().await.map_err(OpenError::io("load", &paths::lite_dir(store.root())))?;
     let state_files = StateFiles { checkpoint: checkpoint_file, queue_table };
     let writer = LogWriter::new(Arc::clone(&store), state_files, checkpoint, last_record, recovered.unwritten);
@@ -284,15 +289,8 @@ async fn mark_open(env: &Env, root: &Path) -> Result<Exit, OpenError> {
 
 fn open_queue_table(env: &Env, root: &Path) -> Result<(ConfigFile, Option<QueueTable>), OpenError> {
     let path = paths::queue_table(root);
-    let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), TABLE_LEN_MAX, QueueTable::decode);
-    let opened = open().or_else(|error| {
-        // Both the file and its backup are unusable. That loses nothing, since recovery can read the log instead.
-        tracing::warn!(%error, "ignoring the saved queue table");
-        remove_queue_table(env, root);
-        open()
-    });
-    let (file, loaded) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
-    Ok((file, loaded.into_value()))
+    ConfigFile::open_or_remove(&env.disk, &path, TABLE_LEN_MAX, QueueTable::decode, "recovery reads the whole log")
+        .map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))
 }
 
 /// Durably removes a saved queue table that does not match the log. Once the log has grown, it could seem to match.

@@ -43,8 +43,6 @@ pub(super) struct QueueReplay {
     floor: u64,
     /// Records below this log position already have entries in this queue, so the replay skips them.
     skip_below: u64,
-    /// Records below this position belong to a deleted topic of the same name.
-    born_at: u64,
     /// The queue offset and entry of a suspicious record, whose offset goes back or jumps far ahead. It is accepted if
     /// the queue's next record continues from that offset, and otherwise treated as corrupt.
     held: Option<(u64, QueueEntry)>,
@@ -66,14 +64,8 @@ pub(super) struct QueueReplay {
 }
 
 impl QueueReplay {
-    /// Lists a queue's files, without trusting any entry yet. Records below `born_at` belong to a deleted topic of the
-    /// same name.
-    pub(super) fn find(
-        queue: Arc<ConsumeQueue>,
-        files: &QueueFiles,
-        exit: Exit,
-        born_at: u64,
-    ) -> io::Result<QueueReplay> {
+    /// Lists a queue's files, without trusting any entry yet.
+    pub(super) fn find(queue: Arc<ConsumeQueue>, files: &QueueFiles, exit: Exit) -> io::Result<QueueReplay> {
         let bases = files.bases(&queue)?;
         files.check_sizes(&queue, &bases)?;
         Ok(QueueReplay {
@@ -84,7 +76,6 @@ impl QueueReplay {
             known: false,
             floor: 0,
             skip_below: 0,
-            born_at,
             held: None,
             exit,
             piece: Vec::new(),
@@ -120,7 +111,7 @@ impl QueueReplay {
         self.skip_below = log.end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
         if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
-            // This is a slave's queue that only got its next offset from the master, and never had files. It begins at
+            // This queue got its next offset from the master or from a deleted topic, and never had files. It begins at
             // its first record in the log, or else at the offset in the saved queue table.
             self.extent = QueueExtent::default();
             self.known = false;
@@ -205,7 +196,7 @@ impl QueueReplay {
         number: u64,
         entry: &QueueEntry,
     ) -> io::Result<()> {
-        if entry.physical.0 < self.skip_below.max(self.born_at) {
+        if entry.physical.0 < self.skip_below {
             return Ok(());
         }
         self.touched = true;

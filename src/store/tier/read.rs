@@ -98,28 +98,29 @@ impl Block {
 }
 
 impl Store {
-    /// The first offset that a consumer can read, from the local log or from object storage. It is 0 while this broker
-    /// has no up-to-date catalog of the bucket's content, so that no message wrongly counts as expired.
+    /// The first offset that a consumer can read, from the local log or from object storage. It is the queue's origin while
+    /// this broker has no up-to-date catalog of the bucket's content, so that no message wrongly counts as expired.
     #[inline]
     pub(crate) fn oldest(&self, queue: &ConsumeQueue) -> QueueOffset {
         let min = queue.min();
-        if !self.tier.has_bucket() || min.0 == 0 {
+        if !self.tier.has_bucket() || min == queue.origin() {
             return min;
         }
-        self.in_bucket(queue).map_or(QueueOffset(0), |kept| kept.map_or(min, |kept| min.min(QueueOffset(kept.lowest))))
+        self.in_bucket(queue).map_or(queue.origin(), |kept| kept.map_or(min, |kept| min.min(QueueOffset(kept.lowest))))
     }
 
     /// The catalog's entry for a queue, with the offsets that the bucket holds. The queue's local minimum must be above
     /// 0.
     ///
-    /// The entry cannot belong to a deleted topic of the same name. The local minimum rises above 0 only after messages
-    /// of this queue were uploaded, and that upload has replaced any older entry.
+    /// The entry cannot belong to a deleted topic of the same name. That ends at the queue's origin, or else the queue has
+    /// begun at 0, and its minimum rises only after an upload that has replaced the older entry.
     pub(crate) fn in_bucket(&self, queue: &ConsumeQueue) -> Result<Option<Kept>, StoreError> {
         if queue.is_deleted() || system::is_internal_topic(queue.topic()) {
             return Ok(None);
         }
         let name = (Arc::clone(queue.topic()), queue.id());
-        self.whole_catalog(|catalog| catalog.queues.get(&name).copied().filter(|kept| !kept.is_empty()))
+        let is_own = |kept: &Kept| !kept.is_empty() && kept.next > queue.origin().0;
+        self.whole_catalog(|catalog| catalog.queues.get(&name).copied().filter(is_own))
     }
 
     /// The store time of a message in the bucket, if that is known without a request. It is exact for a cached message.

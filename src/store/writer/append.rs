@@ -125,6 +125,9 @@ impl LogWriter {
                 if lite::is_marked(record) {
                     self.lite_changes.extend(self.store.assign_lite(record).map(|change| (assigned.end.0, change)));
                 }
+                if assigned.queue_offset.0 > 0 && assigned.queue_offset == item.queue.origin() {
+                    seal::mark_origin(record);
+                }
                 seal::fill(record);
                 results.push(Ok(assigned));
             }
@@ -134,13 +137,15 @@ impl LogWriter {
         Ok(Progress::Done)
     }
 
-    /// Whether `batch` would use the last sixteenth of the active segment while no next segment exists. That space is
-    /// reserved for the records that retention needs before it can delete old segments: copies of undelivered messages
-    /// from those segments, and records of their upload to object storage. Without the reserve, a full disk would stay
-    /// full.
+    /// Whether `batch` would use the end of the active segment while no next segment exists. That space is reserved for
+    /// the records that retention needs before it can delete old segments: copies of undelivered messages from those
+    /// segments, and records of their upload to object storage. Without the reserve, a full disk would stay full.
+    ///
+    /// It is half of the segment once the next one has been refused. Until then it is small, so that no send waits for a
+    /// creation that is under way.
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
-        let reserve = active.end() - self.store.segment_size() / 16;
+        let reserve = active.end() - self.store.segment_size() / if self.upkeep.cannot_prepare() { 2 } else { 16 };
         self.position + batch.bytes.len() as u64 > reserve
             && (self.store.kept_from() < active.base() || self.store.tier.has_bucket() || self.store.holds.may_roll())
     }

@@ -63,6 +63,7 @@ impl LogWriter {
         let table = QueueTable { index_next, indexed, ..self.queue_table() };
         let unsaved = |error| StoreError::io("save the queue table")(error);
         let table = table.encode().map_err(io::Error::other).map_err(unsaved)?;
+        self.store.save_old_ends().await.map_err(StoreError::io("save the ends of deleted queues"))?;
         files.queue_table.save(&table).await.map_err(io::Error::other).map_err(unsaved)?;
         self.store.save_deleted_topics().await.map_err(StoreError::io("save the deleted topics"))?;
         checkpoint.logics_msg_timestamp = self.last_store_time;

@@ -18,6 +18,7 @@ use crate::proto::message::{lite, names, parse, properties, seal};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
 use crate::store::index::HashedRecord;
+use crate::store::old_ends::OldEnd;
 use crate::store::{derive, paths};
 
 /// The highest queue offset whose byte position in the queue's files fits an `i64`.
@@ -294,14 +295,16 @@ impl LogWriter {
             };
             let number = record.queue_offset().0;
             let at = PhysicalOffset(physical);
+            let entry = derive::entry(at, record.total_size(), code, stored);
             // Fast path: usually a record continues the previous record's queue.
             let goes_on = |last: &Arc<ConsumeQueue>| last.id() == id && last.next() == number && !last.is_deleted();
-            if !queue.as_ref().is_some_and(goes_on) {
-                queue = self.queue_for(&topic, id, number, at).await?;
+            let is_origin = seal::is_origin(record);
+            if is_origin || !queue.as_ref().is_some_and(goes_on) {
+                queue = self.queue_for((&topic, id), number, &entry, is_origin).await?;
             }
             if let Some(queue) = &queue {
                 queue.set_next(number + 1);
-                self.add_entries(queue, [(number, derive::entry(at, record.total_size(), code, stored))]);
+                self.add_entries(queue, [(number, entry)]);
                 if lite::is_marked(record.bytes()) {
                     let end = physical + u64::from(record.total_size());
                     self.lite_changes.extend(self.store.enter_lite(record).map(|change| (end, change)));
@@ -323,8 +326,15 @@ impl LogWriter {
     /// # Errors
     /// If the store is at its limit of queues.
     pub fn number_on(&mut self, expired: &ExpiredQueues) -> Result<(), StoreError> {
-        for (topic, queues) in expired.next.iter().filter(|(topic, _)| paths::is_directory_name(topic)) {
-            for (id, next) in queues.iter().filter(|(_, next)| **next <= NUMBER_MAX) {
+        for (name, queues) in &expired.next {
+            let deleted = name.strip_prefix(ExpiredQueues::DELETED);
+            let topic = deleted.unwrap_or(name);
+            for (id, next) in queues.iter().filter(|(_, next)| **next <= NUMBER_MAX && paths::is_directory_name(topic))
+            {
+                if deleted.is_some() {
+                    self.store.adopt_end(topic, *id, *next);
+                    continue;
+                }
                 let queue = self.store.queues.get_or_create(topic, *id)?;
                 if queue.is_bare() && queue.next() != *next {
                     queue.begin_at(*next);
@@ -335,28 +345,24 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Returns the queue for the replicated record at `at`, ready for an entry at offset `number`. `None` if the record
-    /// gets no entry.
+    /// Returns the queue for a replicated record, ready for its `entry` at offset `number`. `None` if the record gets no
+    /// entry. `is_origin` says that it is the first of a queue that continues a deleted one.
     async fn queue_for(
         &mut self,
-        topic: &str,
-        id: u32,
+        (topic, id): (&str, u32),
         number: u64,
-        at: PhysicalOffset,
+        entry: &QueueEntry,
+        is_origin: bool,
     ) -> Result<Option<Arc<ConsumeQueue>>, StoreError> {
         // As in recovery, skip an impossible offset, a topic that is no valid directory name, and a deleted topic's
         // record.
-        if number > NUMBER_MAX || !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await {
+        if number > NUMBER_MAX || !paths::is_directory_name(topic) || self.is_deleted(topic, id, number, entry).await {
             return Ok(None);
         }
         let mut queue = self.store.queues.get_or_create(topic, id)?;
-        if number < queue.next() && queue.is_bare() {
-            // The record's offset is below this empty queue's next offset. That next offset came from an older topic of
-            // this name, or from a master whose log is further ahead, so reset it.
-            self.upkeep.before_push(&queue);
-            queue.begin_at(0);
-        } else if number < queue.next() {
-            if number > 0 {
+        let has_older_topic = is_origin && queue.extent().last_end > 0;
+        if has_older_topic || number < queue.next() && !queue.is_bare() {
+            if number > 0 && !is_origin {
                 tracing::warn!(
                     %topic,
                     id,
@@ -366,20 +372,49 @@ impl LogWriter {
                 );
                 return Ok(None);
             }
-            // A second record with offset 0 means that the master has deleted and recreated the topic. The log position
-            // of the deletion is not known yet. So delete the topic only up to this queue's last message, since later
-            // messages in other queues may belong to the new topic.
+            // The master has deleted and recreated the topic. Apache's shows that only by a second record with offset 0.
+            // The position of the deletion is not known yet. So delete the topic only up to this queue's last message,
+            // since later messages in other queues may belong to the new topic.
             let old = PhysicalOffset(queue.extent().last_end);
             self.store.deleted_topics.lock().await.begun_anew.insert(topic.into());
             self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
             // During the await, the master may have reported that the topic was deleted again, after this record.
-            if at < self.store.deleted_at(topic).await {
+            if self.is_deleted(topic, id, number, entry).await {
                 return Ok(None);
             }
             queue = self.store.queues.get_or_create(topic, id)?;
         }
-        Ok(self.advance_queue_to(&queue, number, at).then_some(queue))
+        if number < queue.next() {
+            // The next offset of this empty queue came from an older topic of this name, or from a master whose log is
+            // further ahead.
+            self.upkeep.before_push(&queue);
+            queue.begin_at(0);
+            self.store.queues.forget_end(topic, id);
+        }
+        if !self.advance_queue_to(&queue, number, entry.physical) {
+            return Ok(None);
+        }
+        if is_origin {
+            queue.raise_origin(number);
+            self.store.queues.note_end(topic, id, OldEnd { next: number, position: entry.physical.0 });
+        }
+        Ok(Some(queue))
+    }
+
+    /// Whether a replicated record belongs to a deleted topic. A new topic of that name then continues behind it.
+    async fn is_deleted(&mut self, topic: &str, id: u32, number: u64, entry: &QueueEntry) -> bool {
+        if entry.physical >= self.store.deleted_at(topic).await {
+            return false;
+        }
+        self.store.queues.note_deleted_record(topic, id, number, entry);
+        let empty = self.store.queues.listed(topic, id).filter(|queue| queue.is_bare());
+        if let Some((queue, end)) = empty.zip(self.store.queues.end_of(topic, id)) {
+            self.upkeep.before_push(&queue);
+            queue.begin_at(end.next);
+            queue.raise_origin(end.next);
+        }
+        true
     }
 
     /// Advances the queue to offset `number`, across records that this log lacks. Returns `false` if the log is too

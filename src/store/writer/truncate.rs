@@ -170,6 +170,12 @@ impl LogWriter {
         pause_point!(self.store.env, Truncation);
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
+        for queue in self.store.forget_ends_beyond(end) {
+            // The queue continued a deleted one, whose last messages go too.
+            self.unconfirmed.retain(|unconfirmed| !Arc::ptr_eq(&unconfirmed.queue, &queue));
+            queue.forget_all(&self.store.files).await.map_err(StoreError::io("truncate a consume queue"))?;
+            queue.begin_at(0);
+        }
         self.store.tier.on_log_cut();
         self.cut_log(end)
             .await
@@ -179,7 +185,8 @@ impl LogWriter {
         }
         self.lite_changes.retain(|(record_end, _)| *record_end <= end);
         let deletions = self.store.end_deletions_at(PhysicalOffset(end)).await;
-        self.fit_lite_to_log().await.and(deletions)
+        let ends = self.store.save_old_ends().await.map_err(StoreError::io("save the ends of deleted queues"));
+        self.fit_lite_to_log().await.and(deletions).and(ends)
     }
 
     /// Reloads the index of lite topics after a truncation. A failure stops all writes, because a partly built index

@@ -148,6 +148,11 @@ impl Upkeep {
         self.next.as_ref()
     }
 
+    /// Whether the last attempt to create the next segment has failed.
+    pub(super) fn cannot_prepare(&self) -> bool {
+        self.preparing_ahead.lasts()
+    }
+
     /// Takes the prepared segment, if there is one.
     pub(super) fn take_next(&mut self) -> Option<Arc<Segment>> {
         self.next.take()
@@ -426,6 +431,7 @@ impl LogWriter {
                     }
                     store.queues_synced.fetch_max(log_end, Ordering::AcqRel);
                     let table = table.map_err(io::Error::other)?;
+                    store.save_old_ends().await?;
                     files.queue_table.save(&table).await?;
                     store.save_deleted_topics().await?;
                 }

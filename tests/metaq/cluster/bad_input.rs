@@ -498,7 +498,9 @@ async fn every_request_to_a_broker_with_bad_input_is_answered() {
         assert!(!walk.client.handle.is_closed(), "{code} closed the connection");
     }
     assert!(walk.findings.is_empty(), "{}", walk.findings.join("\n"));
-    assert_eq!(broker.client().await.wait_messages("cg", "Orders", 0).await[0].body, "before");
+    let client = broker.client().await;
+    let last = client.send("Orders", "last", &[]).await.queue_offset;
+    assert_eq!(client.wait_messages("cg", "Orders", last - 1).await[0].body, "before");
     let restarted = broker.restarted().await;
     restarted.client().await.send("Orders", "after", &[]).await;
 }

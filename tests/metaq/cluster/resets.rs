@@ -241,7 +241,7 @@ async fn a_waiting_pull_is_told_that_its_topic_was_deleted() {
     })
     .await;
     assert_eq!(told.code, 17, "{:?}", told.remark);
-    assert!(shared.store.queue("Orders", 0).is_none(), "the queue is gone");
+    assert!(shared.store.queues_of("Orders").is_empty(), "the queue is gone");
 }
 
 /// An offset beyond the queue's end would have the group miss what comes; a queue that is none has none.

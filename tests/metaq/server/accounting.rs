@@ -141,31 +141,25 @@ async fn a_broadcasting_member_is_led_back_with_the_code_that_every_client_follo
     client.get(delete_topic("Orders")).await;
     client.get(create_topic("Orders", 1, "")).await;
     send(&client, 0, 12).await;
-    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_RETRY_IMMEDIATELY, 0));
-    assert_eq!(outcome(&client, lite_pull(0, 0)).await, (response::SUCCESS, 12));
+    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_RETRY_IMMEDIATELY, 15));
+    assert_eq!(outcome(&client, lite_pull(0, 15)).await, (response::SUCCESS, 27));
 
     // A new member begins where this log says that the queue ends.
     let newcomer = broker.client().await;
     newcomer.get(heartbeat_of("new", broadcasting())).await;
     newcomer.get(Command::request(request::GET_MAX_OFFSET).with("topic", "Orders").with("queueId", "0")).await;
-    assert_eq!(outcome(&newcomer, lite_pull(0, 12)).await, (response::PULL_NOT_FOUND, 12));
+    assert_eq!(outcome(&newcomer, lite_pull(0, 27)).await, (response::PULL_NOT_FOUND, 27));
 }
 
 #[tokio::test]
 async fn a_broadcasting_member_that_has_followed_is_led_back_until_it_has_passed_its_old_offset() {
-    let mut broker = Broker::start("").await;
-    let client = broker.client().await;
-    send(&client, 0, 20).await;
-    client.join_as(broadcasting(), 1).await;
-    client.get(lite_pull(0, 0)).await;
-    client.get(delete_topic("Orders")).await;
-    client.get(create_topic("Orders", 1, "")).await;
-    for (sent, end) in [(5, 5), (30, 35)] {
+    let mut broker = after_a_power_cut(broadcasting()).await;
+    for (sent, end) in [(2, 7), (28, 35)] {
         let client = broker.client().await;
         send(&client, 0, sent).await;
         client.join_as(broadcasting(), 1).await;
-        assert_eq!(outcome(&client, lite_pull(0, 20)).await, (response::PULL_RETRY_IMMEDIATELY, 0), "{end}");
-        let mut next = 0;
+        assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_RETRY_IMMEDIATELY, 5), "{end}");
+        let mut next = 5;
         while next < end {
             next = outcome(&client, lite_pull(0, next)).await.1;
         }
@@ -299,12 +293,65 @@ async fn a_stopped_group_is_owed_a_topic_that_was_created_again_however_late_it_
     client.get(delete_topic("Orders")).await;
     client.get(create_topic("Orders", 2, "")).await;
     send(&client, 0, 4).await;
-    assert_eq!([positions(&client, "cg").await, positions(&client, "prepared").await], [[0, 0], [0, 0]]);
+    assert_eq!([positions(&client, "cg").await, positions(&client, "prepared").await], [[2, 0], [2, 0]]);
 
     let broker = broker.restarted_after(async |_, _| ahead_ms.store(25 * HOUR_MS, Ordering::Relaxed)).await;
     let client = broker.client().await;
     client.join_as(push(), 1).await;
-    assert_eq!([client.first_offset("cg").await, client.first_offset("prepared").await], [Some(0); 2]);
+    assert_eq!([client.first_offset("cg").await, client.first_offset("prepared").await], [Some(2); 2]);
+}
+
+#[tokio::test]
+async fn a_broadcasting_members_offset_skips_nothing_of_a_topic_that_was_created_again_a_week_later() {
+    let (env, ahead_ms) = machine();
+    let broker = Broker::start_in(env, OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0, 20).await;
+    client.join_as(broadcasting(), 1).await;
+    assert_eq!(outcome(&client, lite_pull(0, 0)).await, (response::SUCCESS, 20));
+    client.get(delete_topic("Orders")).await;
+
+    let broker = broker.restarted_after(async |_, _| ahead_ms.store(170 * HOUR_MS, Ordering::Relaxed)).await;
+    let client = broker.client().await;
+    client.get(create_topic("Orders", 1, "")).await;
+    send(&client, 0, 30).await;
+    let broker = broker.restarted_after(async |_, _| ahead_ms.store(200 * HOUR_MS, Ordering::Relaxed)).await;
+    let client = broker.client().await;
+    client.join_as(broadcasting(), 1).await;
+    assert_eq!(outcome(&client, lite_pull(0, 20)).await, (response::SUCCESS, 50));
+}
+
+#[tokio::test]
+async fn a_group_that_is_created_again_has_lost_none_of_its_predecessors_retries() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let tools = Tools::new(cluster.nameserver());
+    let client = cluster.broker(0).client().await;
+    for _ in 0..2 {
+        client.get(delete_topic("%RETRY%cg")).await;
+        client.send("%RETRY%cg", "again", &[]).await;
+    }
+    client.get(commit_offset("cg", 0)).await;
+    let lag = tools.run_async("group lag cg --format {topic},{lag},{expired}").await;
+    assert!(lag.out.lines().any(|line| line == "%RETRY%cg,1,0"), "{lag:?}");
+}
+
+#[tokio::test]
+async fn the_backlog_of_a_deleted_topic_is_no_miss_in_the_next_and_its_queues_are_young() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    send(&client, 0, 10).await;
+    client.join_as(push(), 1).await;
+    client.get(delete_topic("Orders")).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    send(&client, 0, 3).await;
+    client.get(commit_offset("cg", 4)).await;
+    assert_eq!(outcome(&client, lite_pull(0, 4)).await, (response::PULL_OFFSET_MOVED, 10));
+    assert_eq!((positions(&client, "cg").await, missed(&client).await), (vec![10], json!([])));
+
+    let broker = broker.restarted().await;
+    let second = broker.client().await;
+    second.join_as(ConsumerData { group_name: "second".into(), ..push() }, 1).await;
+    assert_eq!(second.first_offset("second").await, Some(10));
 }
 
 #[tokio::test]
@@ -451,7 +498,7 @@ async fn a_consumer_with_offsets_of_its_own_has_no_lag_and_gets_all_of_a_topic_t
     client.get(delete_topic("Orders")).await;
     client.get(create_topic("Orders", 1, "")).await;
     send(&client, 0, 15).await;
-    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::PULL_OFFSET_MOVED, 0));
+    assert_eq!(outcome(&client, lite_pull(0, 10)).await, (response::SUCCESS, 25));
 }
 
 #[tokio::test]

@@ -407,7 +407,7 @@ async fn a_start_is_saved_before_the_response_to_the_query_or_pull_that_has_caus
 }
 
 #[tokio::test]
-async fn a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_member() {
+async fn an_offset_of_a_deleted_topic_gets_all_of_the_next_after_a_restart_and_at_a_broadcasting_member() {
     for model in [MessageModel::Clustering, MessageModel::Broadcasting] {
         let broker = Broker::start(OLD_LOG).await;
         let client = broker.client().await;
@@ -417,9 +417,9 @@ async fn a_stale_offset_is_caught_after_a_restart_and_at_a_broadcasting_member()
         client.get(create_topic("Orders", 1, "")).await;
         let broker = broker.restarted().await;
         let client = broker.client().await;
-        send(&client, 0..4).await;
-        let moved = client.pull("cg", "Orders", 2, Duration::ZERO).await;
-        assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 0), "{model:?}");
+        send(&client, 2..6).await;
+        let pulled = client.pull("cg", "Orders", 2, Duration::ZERO).await;
+        assert_eq!((pulled.code, next_offset(&pulled)), (response::SUCCESS, 6), "{model:?}");
     }
 }
 
@@ -432,10 +432,10 @@ async fn a_running_group_that_has_only_offsets_in_a_deleted_topic_is_owed_all_of
     client.get(commit_offset("cg", 2)).await;
     client.get(delete_topic("Orders")).await;
     client.get(create_topic("Orders", 1, "")).await;
-    send(&client, 0..4).await;
-    assert_eq!(client.first_offset("cg").await, Some(0));
-    let moved = client.pull("cg", "Orders", 2, Duration::ZERO).await;
-    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 0));
+    send(&client, 2..6).await;
+    assert_eq!(client.first_offset("cg").await, Some(2));
+    let pulled = client.pull("cg", "Orders", 2, Duration::ZERO).await;
+    assert_eq!((pulled.code, next_offset(&pulled)), (response::SUCCESS, 6));
 }
 
 #[tokio::test]

@@ -25,10 +25,11 @@ fn member_pull(offset: i64) -> Command {
 }
 
 async fn send_many(client: &Client, count: i64) {
+    let mut last = 0;
     for number in 0..count {
-        client.send("Orders", &number.to_string(), &[]).await;
+        last = client.send("Orders", &number.to_string(), &[]).await.queue_offset;
     }
-    client.wait_messages("audit", "Orders", count - 1).await;
+    client.wait_messages("audit", "Orders", last).await;
 }
 
 /// The member has consumed ten messages.
@@ -43,16 +44,14 @@ async fn broker_with_member() -> (Broker, Client) {
 }
 
 #[tokio::test]
-async fn an_offset_from_a_deleted_topic_skips_nothing_wherever_it_lies_in_the_new_one() {
+async fn an_offset_from_a_deleted_topic_skips_nothing_however_long_the_new_one_is() {
     for count in [3, 10, 15] {
         let (_broker, client) = broker_with_member().await;
         client.get(delete_topic("Orders")).await;
         client.get(create_topic("Orders", 1, "")).await;
         send_many(&client, count).await;
         client.ask(commit_offset("cg", 10)).await;
-        let moved = client.ask(member_pull(10)).await;
-        assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, 0), "{count}");
-        assert_eq!(messages(&client.get(member_pull(0)).await.body).len() as i64, count);
+        assert_eq!(messages(&client.get(member_pull(10)).await.body).len() as i64, count);
     }
 }
 

@@ -9,14 +9,14 @@ use metaq::store::check::Severity;
 use super::check::check;
 use super::support::{FIRST_SEGMENT, Running, START, World, overwrite};
 
-async fn send(running: &mut Running, topic: &str, queue_id: i32, bodies: std::ops::Range<u8>) {
+pub(super) async fn send(running: &mut Running, topic: &str, queue_id: i32, bodies: std::ops::Range<u8>) {
     for n in bodies {
         running.send(topic, queue_id, &[n; 50]).await.unwrap();
     }
 }
 
 /// A store with messages in two topics, of which one has been deleted.
-async fn after_deletion(world: &World) -> Running {
+pub(super) async fn after_deletion(world: &World) -> Running {
     let mut running = world.open().await;
     send(&mut running, "T", 0, 0..10).await;
     send(&mut running, "T", 1, 10..15).await;
@@ -36,7 +36,7 @@ async fn a_topic_deleted_before_a_kill_stays_deleted() {
         assert_eq!(running.firsts("other", 0), [20, 21, 22, 23, 24]);
     }
     let mut running = world.open().await;
-    assert_eq!(running.send("T", 0, b"new").await.unwrap().queue_offset.0, 0);
+    assert_eq!(running.send("T", 0, b"new").await.unwrap().queue_offset.0, 10);
     drop(running);
     assert_eq!(world.open().await.bodies("T", 0), [b"new"]);
 }
@@ -81,8 +81,8 @@ async fn the_old_topic_s_files_are_not_the_new_one_s() {
         }
         let mut running = world.open().await;
         assert_eq!(running.firsts("T", 0), [30, 31, 32], "with a table: {with_table}");
-        assert_eq!(running.range("T", 1), (0, 0), "with a table: {with_table}");
-        assert_eq!(running.send("T", 1, b"new").await.unwrap().queue_offset.0, 0);
+        assert_eq!(running.range("T", 1), (5, 5), "with a table: {with_table}");
+        assert_eq!(running.send("T", 1, b"new").await.unwrap().queue_offset.0, 5);
     }
 }
 
@@ -133,7 +133,7 @@ async fn a_deletion_that_could_not_be_saved_can_be_repeated() {
     world.disk.faults.writes_fail.store(false, Ordering::Relaxed);
     running.store.delete_topic("T").await.unwrap();
     drop(running);
-    assert_eq!(world.open().await.range("T", 0), (0, 0));
+    assert_eq!(world.open().await.range("T", 0), (10, 10));
 }
 
 /// A former master has deleted the topic, and its successor has missed that.
@@ -167,7 +167,7 @@ async fn a_topic_made_again_is_no_damage() {
     assert!(report.findings[1].what.starts_with("5 older records"), "{:?}", report.findings);
 
     // What is missing of the newest life is still seen.
-    overwrite(&world, "consumequeue/T/1/00000000000000000000", 20 * 3 + 7, &[9]);
+    overwrite(&world, "consumequeue/T/1/00000000000000000000", 20 * 8 + 7, &[9]);
     let report = check(&world);
     assert!(!report.is_sound(), "{:?}", report.findings);
 }

@@ -23,6 +23,8 @@ const SEEDS: u64 = 100;
 struct Sent {
     messages: Vec<(Vec<u8>, PhysicalOffset)>,
     min: u64,
+    /// How many of the messages were deleted with their topic.
+    deleted: u64,
 }
 
 type Model = BTreeMap<u32, Sent>;
@@ -33,6 +35,12 @@ fn check(at: &str, running: &Running, model: &mut Model, flushed: PhysicalOffset
         let synced = sent.messages.iter().take_while(|(_, end)| *end <= flushed).count() as u64;
         let found = running.records("T", *id, |record| (record.queue_offset().0, record.body().to_vec()));
         let (min, max) = running.range("T", *id);
+        if max == 0 && synced < sent.deleted {
+            // The log has lost the end of the deleted queue.
+            *sent = Sent::default();
+            continue;
+        }
+        assert!(min >= sent.deleted.min(max), "{at}: queue {id} shows deleted messages: {:?}", running.report);
         assert!(max >= synced, "{at}: queue {id} lost a flushed message: {max} < {synced}: {:?}", running.report);
         assert!(max <= sent.messages.len() as u64, "{at}: queue {id} holds more than was sent");
         assert!(
@@ -45,6 +53,7 @@ fn check(at: &str, running: &Running, model: &mut Model, flushed: PhysicalOffset
         assert!(found == expected, "{at}: queue {id} {min}..{max} is not what was sent: {:?}", running.report);
         sent.messages.truncate(max as usize);
         sent.min = min;
+        sent.deleted = sent.deleted.min(max);
     }
 }
 
@@ -69,7 +78,10 @@ async fn live(dice: &mut Dice, running: &mut Running, model: &mut Model) -> Resu
             10 => running.dispatcher.drain(Millis(now)).unwrap(),
             11 if dice.roll(8) == 0 => {
                 running.store.delete_topic("T").await?;
-                model.values_mut().for_each(|sent| *sent = Sent::default());
+                for sent in model.values_mut() {
+                    sent.deleted = sent.messages.len() as u64;
+                    sent.min = sent.deleted;
+                }
             }
             _ if dice.roll(4) == 0 => {
                 running.store.delete_oldest_segments(1).await?;

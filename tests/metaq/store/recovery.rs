@@ -363,7 +363,7 @@ async fn a_deleted_topic_does_not_come_back() {
         std::fs::write(path, bytes).unwrap();
     }
     let mut running = world.open().await;
-    assert_eq!(running.range("T", 0), (0, 0));
+    assert_eq!(running.range("T", 0), (20, 20));
     send(&mut running, 0, 50..53).await;
     running.close().await;
     std::fs::remove_file(world.path("queueTable")).unwrap();

@@ -14,8 +14,8 @@ use super::s3::{S3, header};
 use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};
 use crate::store::support::failing_world;
 use crate::support::{
-    Client, Process, Server, Tools, bodies, create_topic, eventually, eventually_blocking, messages, next_offset, put,
-    send_command, set_flags, update_settings,
+    Client, Process, Server, Tools, bodies, create_topic, delete_topic, eventually, eventually_blocking, messages,
+    next_offset, put, send_command, set_flags, update_settings,
 };
 
 const SECRETS: [&str; 3] = ["KEYOFTHETEST", "secret-of-the-test", "token-of-the-test"];
@@ -307,6 +307,29 @@ fn corrupt_change(site: &Site, behind: usize) -> Vec<PathBuf> {
     bytes[at + 17] ^= 1;
     fs::write(segment, bytes).unwrap();
     segments
+}
+
+#[tokio::test]
+#[ignore = "long tier"]
+async fn a_rebuilt_catalog_has_all_of_a_topic_that_was_created_again_and_nothing_of_the_deleted_one() {
+    let site = Site::with_folder();
+    let server = site.aged(site.filled(&[]).await, &[]);
+    let client = server.client().await;
+    client.get(delete_topic("Orders")).await;
+    eventually(async || client.ask(create_topic("Orders", 1, "")).await.code == response::SUCCESS).await;
+    client.send("Orders", "new", &[]).await;
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &[]);
+    eventually_blocking(|| !site.has_segment(6));
+    server.done("tier flush");
+    server.done("tier flush");
+    server.stop();
+    corrupt_change(&site, 1);
+    let server = site.start(&[]);
+    server.until("tier status", |ran| ran.says("of the catalog cannot be used"));
+    server.exits("tier check", 0, "has been rebuilt");
+    let tail = server.until("tail Orders --from begin --format {body}", |ran| ran.code == Some(0));
+    assert_eq!(tail.out, "new\n");
 }
 
 #[tokio::test]

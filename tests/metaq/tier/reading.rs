@@ -11,7 +11,7 @@ use crate::cli::missed::seek;
 use crate::grpc::receiving;
 use crate::support::{
     Client, LIMIT, bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking,
-    free_port, messages, query_by_key, update_settings,
+    free_port, messages, next_offset, query_by_key, update_settings,
 };
 
 fn of_queue(code: i32, topic: &str) -> Command {
@@ -143,7 +143,10 @@ async fn a_topic_that_is_created_again_gets_nothing_of_the_deleted_one() {
     fill(&client, "Logs").await;
     let server = site.aged(server, &[]);
     eventually_blocking(|| !site.has_segment(6));
-    assert_eq!(bodies(&read_all(&server.client().await, "Orders").await), ["new"]);
+    let client = server.client().await;
+    let moved = client.pull("readers", "Orders", 0, Duration::ZERO).await;
+    assert_eq!((moved.code, next_offset(&moved)), (response::PULL_OFFSET_MOVED, COUNT as i64));
+    assert_eq!(bodies(&client.wait_messages("readers", "Orders", COUNT as i64).await), ["new"]);
 }
 
 #[tokio::test]

@@ -351,7 +351,7 @@ impl State {
             return;
         }
         let mut effects = Vec::new();
-        let created = tables.begin_in_created_topics(None, &mut effects);
+        let created = tables.begin_in_created_topics(&self.arguments.log.store, None, &mut effects);
         if !created.is_empty() && self.save_offsets().await.is_ok() {
             let mut groups = tables.groups();
             // A topic may have been deleted again meanwhile.
@@ -368,7 +368,8 @@ impl State {
         // A new topic takes no sends before this save, so its groups have their positions first.
         if tables.is_master() {
             let mut effects = Vec::new();
-            tables.begin_in_created_topics(Some(self.arguments.topics.saved_changes()), &mut effects);
+            let seen = Some(self.arguments.topics.saved_changes());
+            tables.begin_in_created_topics(&self.arguments.log.store, seen, &mut effects);
             tables.submit(effects);
         }
         let saved = self.arguments.topics.save_changes(|| tables.topics()).await;

@@ -53,6 +53,7 @@ pub(super) async fn rebuild(
     let chain: Vec<_> = std::iter::successors(chains.get(&to), |(_, range)| chains.get(&range.from)).collect();
 
     let now = store.env.clock.now();
+    let deletions = store.deletions().await;
     let mut catalog = Catalog::new(id, start, now);
     for (done, (_, range)) in (total / 2..).zip(chain.into_iter().rev()) {
         let (mut range, queues) = read_index(objects, range.index()).await?;
@@ -68,7 +69,13 @@ pub(super) async fn rebuild(
             .iter()
             .filter(is_gone)
             .map(|it| (it.queue.clone(), Kept { since: to, lowest: it.next, next: it.next }));
-        let dropped = Dropped { raised: raised.collect(), left_to, ..Dropped::default() };
+        // A new topic continues a deleted one's offsets, so only the log position tells their messages apart.
+        let is_deleted = |QueueIndex { queue: (topic, id), blocks, .. }: &&QueueIndex| {
+            let deleted_at = deletions.get(topic).map_or(0, |at| at.0).max(store.old_end_position(topic, *id));
+            blocks.first().is_some_and(|block| block.position < deleted_at)
+        };
+        let deleted = queues.iter().filter(is_deleted).map(|it| it.queue.clone()).collect();
+        let dropped = Dropped { raised: raised.collect(), deleted, left_to, ..Dropped::default() };
         catalog.apply(Change::Add(Added::of(range, now, &queues)), 0);
         catalog.apply(Change::Drop(dropped), 0);
         progress(done, total);

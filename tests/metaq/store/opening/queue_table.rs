@@ -78,6 +78,9 @@ fn a_short_queue_is_rebuilt_from_the_start_if_its_last_entry_is_not_its_own() {
     let of_deleted_topic = entry(&closed, "T/0", 7);
     closed.remove("consumequeue/T");
     closed.put_tombstone("T", SEGMENT + RECORD);
+    // The new topic begins at 0, as an earlier release has created it.
+    now(closed.open().close());
+    closed.remove("deletedQueues");
     let mut running = closed.open();
     for (topic, id, count) in [("T", 0, 9), ("T", 1, 8), ("U", 0, 8)] {
         send(&mut running, topic, id, 0..count);
@@ -196,7 +199,7 @@ fn the_folder_of_a_deleted_topic_is_removed_for_good_and_other_topics_stay() {
     folder.mark_crashed();
     folder.put_tombstone("T", 4 * RECORD);
     let running = folder.open();
-    assert_eq!((running.range("T", 0), running.firsts("U", 0)), ((0, 0), vec![0, 1]));
+    assert_eq!((running.range("T", 0), running.firsts("U", 0)), ((2, 2), vec![0, 1]));
     assert!(folder.has_seen(&[(Remove, "consumequeue/T"), (SyncDir, "consumequeue")]));
 }
 

@@ -70,7 +70,8 @@ impl Model {
                 return object(place.offset, "is lost");
             }
         }
-        for offset in 0..records.len() as u64 {
+        let first = records.keys().next().map_or(0, |first| self.origin_max(topic, id, read).min(*first));
+        for offset in first..first + records.len() as u64 {
             let Some(number) = records.get(&offset).and_then(|record| record.message) else {
                 return object(offset, "is missing or damaged");
             };

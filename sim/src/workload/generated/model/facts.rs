@@ -170,7 +170,14 @@ impl Model {
 
     /// Checks that the model allows `read` to return `value` for a fact.
     pub fn saw(&self, read: &Call, fact: &Fact, value: i64) -> Verdict {
-        let may_be_unwritten = Some(value) == default_of(fact) && self.can_be(fact, &exactly(ABSENT), read);
+        let is_default = match *fact {
+            // Without any commit, a topic's groups get the first offset of a queue that is added or created again.
+            Fact::Offset(group, name, queue) => {
+                (0..=self.origin_max(Name { name, ..group }, queue, read) as i64).contains(&value)
+            }
+            _ => Some(value) == default_of(fact),
+        };
+        let may_be_unwritten = is_default && self.can_be(fact, &exactly(ABSENT), read);
         if may_be_unwritten || self.can_be(fact, &exactly(value), read) {
             return Ok(());
         }
@@ -241,9 +248,7 @@ fn default_of(fact: &Fact) -> Option<i64> {
     match fact {
         // A broker creates a consumer group, with default settings, at the group's first request.
         Fact::Retries(_) => Some(DEFAULT_RETRIES),
-        // An offset can be 0 without any commit: when a queue is added to a topic, the topic's groups get the offset 0
-        // in it.
-        Fact::Offset(..) | Fact::IsDisabled(_) | Fact::IsBanned(..) | Fact::Pops(..) | Fact::Right(_) => Some(0),
+        Fact::IsDisabled(_) | Fact::IsBanned(..) | Fact::Pops(..) | Fact::Right(_) => Some(0),
         Fact::IsDrained(_) | Fact::IsPaused(_) | Fact::Rate(_) => Some(0),
         _ => None,
     }

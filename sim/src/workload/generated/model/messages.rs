@@ -84,29 +84,36 @@ impl Model {
 
     /// Returns the reason why `read` must not show a message, or `None` if it may.
     pub fn objection(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> Option<&'static str> {
+        let stored_by = match self.stored_by(topic, number, sent, read) {
+            Ok(time) => time,
+            Err(why) => return Some(why),
+        };
+        self.has_changed(&Fact::Deletion(topic), stored_by, read).then_some("its topic was deleted since")
+    }
+
+    /// The time by which a message's send or commit has ended, or else why it can have no offset at the time of `read`.
+    fn stored_by(&self, topic: Name, number: Message, sent: &Sent, read: &Call) -> Result<Duration, &'static str> {
         let send = &self.calls[sent.call];
-        let mut stored_by = send.ended;
         match sent.kind {
-            _ if send.outcome == Outcome::Refused => return Some("its send was refused"),
-            _ if sent.broker.is_some_and(|broker| broker != topic.broker) => return Some("it is another broker's"),
+            _ if send.outcome == Outcome::Refused => return Err("its send was refused"),
+            _ if sent.broker.is_some_and(|broker| broker != topic.broker) => return Err("it is another broker's"),
             Kind::Plain | Kind::Retried => {}
             Kind::Delayed(wait) | Kind::Timed(wait) if read.responded_at + CLOCKS_DIFFER < send.requested_at + wait => {
-                return Some("it is not due");
+                return Err("it is not due");
             }
             Kind::Delayed(_) | Kind::Timed(_) => {
                 if self.writers(&Fact::Recall(number)).any(|(call, _)| call.outcome == Outcome::Done) {
-                    return Some("it was recalled");
+                    return Err("it was recalled");
                 }
             }
             Kind::Half if self.decisions(number, false).any(|call| call.outcome == Outcome::Done) => {
-                return Some("it was rolled back");
+                return Err("it was rolled back");
             }
-            Kind::Half => match self.decisions(number, true).map(|call| call.ended).max() {
-                Some(ended) => stored_by = ended,
-                None => return Some("nobody has committed it"),
-            },
+            Kind::Half => {
+                return self.decisions(number, true).map(|call| call.ended).max().ok_or("nobody has committed it");
+            }
         }
-        self.has_changed(&Fact::Deletion(topic), stored_by, read).then_some("its topic was deleted since")
+        Ok(send.ended)
     }
 
     /// Whether `read` has to show a message, at one of the brokers that it may have gone to.
@@ -155,13 +162,35 @@ impl Model {
         let places = self.required(topic, read).flat_map(|(_, sent)| &sent.places);
         let known = places.filter(|place| place.queue == queue && place.broker == topic.broker);
         let least = known.map(|place| place.offset + 1).max().unwrap_or(0);
-        let mut most = 0_u64;
-        for (number, sent) in self.sent_to(topic.name) {
-            if sent.queue.is_none_or(|own| own == queue) && self.objection(topic, number, sent, read).is_none() {
-                most = most.saturating_add(if sent.kind == Kind::Retried { u64::MAX } else { 1 });
-            }
+        least..=self.most_stored(topic, queue, read, Duration::MAX)
+    }
+
+    /// The highest offset at which a queue can begin: a topic that is created again continues at its old ends.
+    pub fn origin_max(&self, topic: Name, queue: u32, read: &Call) -> u64 {
+        let deletions = self.writers(&Fact::Deletion(topic)).filter(|(call, _)| call.requested_at <= read.responded_at);
+        deletions.map(|(call, _)| call.ended).max().map_or(0, |ended| self.most_stored(topic, queue, read, ended))
+    }
+
+    /// The most offsets of a queue that the messages sent by the time `until` can have taken.
+    fn most_stored(&self, topic: Name, queue: u32, read: &Call, until: Duration) -> u64 {
+        let may_be_stored = |(number, sent): &(Message, &Sent)| {
+            sent.queue.is_none_or(|own| own == queue)
+                && self.calls[sent.call].requested_at <= until
+                && self.stored_by(topic, *number, sent, read).is_ok()
+        };
+        let copies = |(_, sent): (Message, &Sent)| if sent.kind == Kind::Retried { i64::MAX as u64 } else { 1 };
+        self.sent_to(topic.name).filter(may_be_stored).map(copies).fold(0, u64::saturating_add).min(i64::MAX as u64)
+    }
+
+    /// Checks the offset that a response gave for a queue's first message.
+    pub fn saw_origin(&self, read: &Call, topic: Name, queue: u32, origin: u64) -> Verdict {
+        let kept = self.required(topic, read).flat_map(|(_, sent)| &sent.places);
+        let kept = kept.filter(|place| place.queue == queue && place.broker == topic.broker).map(|place| place.offset);
+        let most = kept.fold(self.origin_max(topic, queue, read), u64::min);
+        match origin <= most {
+            true => Ok(()),
+            false => Err(Violation::new(KEPT, format!("queue {queue} of {topic:?} begins at {origin}, above {most}"))),
         }
-        least..=most
     }
 
     /// Checks the end offset that a response gave for a queue.
@@ -210,10 +239,9 @@ impl Model {
                 return object(KEPT, &format!("#{rival} was stored before it, at offset {}", other.offset));
             }
         }
-        // Offsets have no gaps, and restart at 0 when a topic is deleted. So the offset must be below the largest
-        // number of messages that the queue can have held.
+        // Offsets have no gaps. So the offset must be below the largest number of messages that the queue can have held.
         let since_sent = Call { requested_at: send.requested_at, master: send.master.or(read.master), ..*read };
-        let most = *self.ends(at, place.queue, &since_sent).end();
+        let most = self.most_stored(at, place.queue, &since_sent, Duration::MAX);
         if place.offset >= most {
             return object(SHOWN, &format!("that queue has {most} messages at most"));
         }

@@ -213,6 +213,18 @@ fn a_whole_queue_has_no_loss_no_gap_and_nothing_deleted() {
 }
 
 #[test]
+fn a_queue_begins_above_0_only_after_a_deletion_and_without_a_gap() {
+    let origins = |model: &mut Model| {
+        let read = next(model);
+        [0, 2, 3].map(|origin| model.saw_origin(&read, TOPIC, 0, origin).is_ok())
+    };
+    let model = &mut with_two_messages();
+    assert_eq!(origins(model), [true, false, false]);
+    set(model, Fact::Deletion(TOPIC), ABSENT);
+    assert_eq!(origins(model), [true, true, false]);
+}
+
+#[test]
 fn a_record_keeps_its_bytes() {
     let model = &mut Model::default();
     let verdicts = [7, 7, 8].map(|checksum| {

@@ -121,7 +121,10 @@ pub async fn move_group(c: &mut Client) -> Taken {
     let (call, _) = c.command(intent, "group reset", &format!("{} {} --to begin", group.name, topic.name)).await?;
     for queue in 0..QUEUES {
         let hold = if queue == 0 { Hold::Saved } else { Hold::Perhaps };
-        c.model(|model| model.write(&call, Fact::Offset(group, topic.name, queue), exactly(0), hold));
+        c.model(|model| {
+            let origins = 0..=model.origin_max(topic, queue, &call) as i64;
+            model.write(&call, Fact::Offset(group, topic.name, queue), origins, hold);
+        });
     }
     Ok(())
 }

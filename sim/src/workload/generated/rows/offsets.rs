@@ -31,17 +31,19 @@ pub async fn commit(c: &mut Client) -> Taken {
     let fact = Fact::Offset(group, topic.name, queue);
     let intent = Intent::new().needs_topic(topic).assumes_queue(topic, queue).assumes_group(group);
     // A commit without a heartbeat is refused for two minutes if its offset may be one of an earlier log or topic.
-    let may_be_reused = c.model(|model| {
-        model.master_lost_at.contains_key(&topic.broker)
-            || model.may_change(&Fact::Deletion(topic), Duration::ZERO, NEVER)
-    });
-    let intent = intent.may_fail(may_be_reused && offset > 0).writes(fact.clone(), exactly(offset), Hold::Saved);
+    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(topic), Duration::ZERO, NEVER));
+    let may_be_reused = may_be_deleted || c.model(|model| model.master_lost_at.contains_key(&topic.broker));
+    // An offset of a deleted topic counts as the first of the new one.
+    let values = if may_be_deleted { offset as i64..=i64::MAX } else { exactly(offset) };
+    let intent = intent.may_fail(may_be_reused && offset > 0).writes(fact.clone(), values, Hold::Saved);
     let (call, answer) = c.ask(intent, requests::commit(group.name, topic.name, queue, offset)).await?;
     // A remark means that the commit may be ignored: after a reset, commits take effect only once the group has pulled
     // from the new offset (INV-ORD-3).
-    if answer.remark.is_some() {
-        c.model(|model| model.write(&call, fact, exactly(offset), Hold::Perhaps));
-    }
+    let hold = if answer.remark.is_some() { Hold::Perhaps } else { Hold::Saved };
+    c.model(|model| {
+        let most = model.origin_max(topic, queue, &call).max(offset);
+        model.write(&call, fact, offset as i64..=most as i64, hold);
+    });
     Ok(())
 }
 
@@ -93,7 +95,10 @@ pub async fn consume(c: &mut Client) -> Taken {
     // The model so far allows any committed offset after this pull. If the pull was in range, the only offset that it
     // can have committed is `from`. Otherwise the broker may have corrected the offset.
     if next.is_some() {
-        c.model(|model| model.write(&call, fact, exactly(from), Hold::Perhaps));
+        c.model(|model| {
+            let most = model.origin_max(topic, queue, &call).max(from);
+            model.write(&call, fact, from as i64..=most as i64, Hold::Perhaps);
+        });
     }
     Ok(())
 }
@@ -116,7 +121,10 @@ pub async fn reset(c: &mut Client) -> Taken {
         1 => (requests::reset(group.name, topic.name, -1, None, 0), 0..QUEUES, Some(0)),
         _ => (requests::reset(group.name, topic.name, -1, None, -1), 0..QUEUES, None),
     };
+    // An offset of a deleted topic is refused.
+    let may_be_deleted = c.model(|model| model.may_change(&Fact::Deletion(topic), Duration::ZERO, NEVER));
     let intent = resets(topic, group, queues.clone()).assumes_queue(topic, queues.start);
+    let intent = intent.may_fail(may_be_deleted && queues.len() == 1);
     let (call, answer) = c.ask(intent, request).await?;
     let moved = body::<ResetOffsetBody>(&answer)?.offset_table;
     for queue in queues {
@@ -129,6 +137,7 @@ pub async fn reset(c: &mut Client) -> Taken {
         match target {
             None => c.model(|model| model.saw_end(&call, topic, queue, offset as u64))?,
             Some(target) if target == offset as u64 => {}
+            Some(0) => c.model(|model| model.saw_origin(&call, topic, queue, offset as u64))?,
             Some(target) => {
                 return Err(Violation::new(FACTS, format!("a reset to {target} has gone to {offset}")).into());
             }

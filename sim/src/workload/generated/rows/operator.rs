@@ -17,7 +17,7 @@ use super::super::intent::{Intent, To};
 use super::super::model::{ANY, Call, Fact, KEPT, Kind, NEVER, Name, Outcome};
 use super::super::read_back::Modelled;
 use super::super::{POLL_INTERVAL, QUEUES, TOPICS};
-use super::{POPPERS, body, lite, reading};
+use super::{POPPERS, body, lite, number, reading};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::client::requests::{self, Pull};
@@ -288,7 +288,7 @@ async fn read_restored(remote: &mut Remote, topic: Name) -> Result<BTreeSet<u64>
     call(remote, requests::make_topic(topic.name, QUEUES)).await?;
     let mut found = BTreeSet::new();
     for queue in 0..QUEUES {
-        let mut from = 0;
+        let mut from = number(&call(remote, requests::min_offset(topic.name, queue)).await?, "offset") as u64;
         loop {
             let answer = call(remote, Pull::new(AUDITORS, topic.name, queue, from).command()).await?;
             let records = reading::records(0, &answer)?;

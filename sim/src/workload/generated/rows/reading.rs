@@ -10,7 +10,7 @@ use metaq::proto::remoting::{Command, request, response};
 use super::super::QUEUES;
 use super::super::client::{Client, Stop, Taken};
 use super::super::intent::{Intent, To};
-use super::super::model::{Call, KEPT, Kind, Name, Place, Pulled, SHOWN, tag_of};
+use super::super::model::{Call, Kind, Name, Place, Pulled, SHOWN, tag_of};
 use super::sending::{self, key_of};
 use super::{body, number};
 use crate::checkers::Violation;
@@ -77,7 +77,10 @@ pub async fn pull_with(
     })?;
     // After a crash, a group's first pull is led back to where the master took over.
     let is_led_back = next < pull.from && pull.from <= number(&answer, "maxOffset") as u64;
-    let goes_on = is_led_back || [response::SUCCESS, response::PULL_RETRY_IMMEDIATELY].contains(&answer.code);
+    let is_moved_to_origin = answer.code == response::PULL_OFFSET_MOVED && next > pull.from;
+    let goes_on = is_led_back
+        || is_moved_to_origin
+        || [response::SUCCESS, response::PULL_RETRY_IMMEDIATELY].contains(&answer.code);
     Ok((call, found.into_iter().map(|(number, _)| number).collect(), goes_on.then_some(next)))
 }
 
@@ -123,10 +126,10 @@ pub async fn ends(c: &mut Client) -> Taken {
                 c.ask(Intent::new().to(To::AnyMember), requests::max_offset(topic.name, queue)).await?;
             Ok(c.model(|model| model.saw_end(&call, topic, queue, number(&answer, "offset") as u64))?)
         }
-        1 => match number(&c.ask(Intent::new(), requests::min_offset(topic.name, queue)).await?.1, "offset") {
-            0 => Ok(()),
-            begin => Err(Violation::new(KEPT, format!("queue {queue} of {topic:?} begins at {begin}")).into()),
-        },
+        1 => {
+            let (call, answer) = c.ask(Intent::new(), requests::min_offset(topic.name, queue)).await?;
+            Ok(c.model(|model| model.saw_origin(&call, topic, queue, number(&answer, "offset") as u64))?)
+        }
         _ => {
             let request = Command::request(request::GET_TOPIC_STATS_INFO).with("topic", topic.name);
             let (call, answer) = c.ask(Intent::new().needs_topic(topic), request).await?;
@@ -168,7 +171,7 @@ pub async fn find(c: &mut Client) -> Taken {
     }
 }
 
-/// Searches a queue by timestamp. Time 0 must give offset 0, and a time far in the future the end of the queue.
+/// Searches a queue by timestamp. Time 0 must give its first offset, and a time far in the future the end of the queue.
 pub async fn search(c: &mut Client) -> Taken {
     let topic = c.topic;
     let queue = c.dice.below(QUEUES.into()) as u32;
@@ -179,7 +182,6 @@ pub async fn search(c: &mut Client) -> Taken {
     let (call, answer) = c.ask(Intent::new().to(To::AnyMember), request).await?;
     match number(&answer, "offset") {
         end if is_end => Ok(c.model(|model| model.saw_end(&call, topic, queue, end as u64))?),
-        0 => Ok(()),
-        first => Err(Violation::new(KEPT, format!("by time, queue {queue} of {topic:?} begins at {first}")).into()),
+        first => Ok(c.model(|model| model.saw_origin(&call, topic, queue, first as u64))?),
     }
 }
