@@ -97,7 +97,7 @@ def queues_brought_back(scene: Scene, _: Single) -> None:
 def master_added(scene: Scene, servers: Single) -> None:
     scene.begin()
     servers.add_master()
-    scene.command("broker", "init", "broker-b", "--from", "broker-a", "--yes")
+    scene.command("broker", "init", "broker-b", "--from", "broker-a", "--ordered", "ignore", "--yes")
     scene.send()
     scene.reach()
 

@@ -111,7 +111,7 @@ class Scene:
         self.set_modes()
 
     def set_queues(self, count: int, *flags: str) -> None:
-        self.command("topic", "update", TOPIC, "--queues", str(count), *flags)
+        self.command("topic", "update", TOPIC, "--queues", str(count), "--ordered", "ignore", *flags)
         before = set(self.queues())
         self._write_queues = count
         history, now = self._history, set(self.queues())
