@@ -166,7 +166,9 @@ pub fn settle_clone(c: &Client, call: &Call, source: Name, to: Name) {
             let most = values.iter().map(|it| *it.end()).max().unwrap_or(ABSENT);
             let has_queue = model.is_surely(&Fact::Queues(topic), &(i64::from(queue) + 1..=i64::MAX), call);
             let hold = if least > ABSENT && has_queue { Hold::Saved } else { Hold::Perhaps };
-            model.write(call, Fact::Offset(to, topic.name, queue), least.max(0)..=most.max(0), hold);
+            // A source that has never committed may stand at the queue's first offset.
+            let unwritten = if least == ABSENT { model.origin_max(topic, queue, call) as i64 } else { 0 };
+            model.write(call, Fact::Offset(to, topic.name, queue), least.max(0)..=most.max(unwritten), hold);
         }
     });
 }
