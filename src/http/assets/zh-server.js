@@ -120,11 +120,13 @@ export const SENTENCES = [
     "磁盘将满，而消费者组 {0} 尚未消费的 {1} 消息仍被保留；请让它追上进度，或用 {2} 放弃这些消息"],
   ["the disk is filling, and retention keeps what group {} has not consumed of {}; it is paused: run {}, or drop that with {}",
     "磁盘将满，而消费者组 {0} 尚未消费的 {1} 消息仍被保留；该组已暂停：请运行 {2}，或用 {3} 放弃这些消息"],
-  ["the disk is filling, and retention keeps the waiting messages in {}, which it cannot write again yet; free or add disk space, and see the broker's log",
+  ["the disk is filling, and retention keeps the waiting messages in {}, which it cannot write again yet; " +
+    "free or add disk space, and see the broker's log",
     "磁盘将满，而 {0} 中等待的消息暂时无法重写，仍被保留；请释放或增加磁盘空间，并查看 Broker 日志"],
   ["the bucket keeps expired messages of {} for group {}, which nobody uses; let it catch up, or drop them with {}",
     "存储桶为无人使用的消费者组 {1} 保留着 {0} 的过期消息；请让它追上进度，或用 {2} 放弃这些消息"],
-  ["the disk is filling, and retention keeps the open dead letters in {} until it has written them again; if this lasts, add disk space, or export them and then drop them with {}",
+  ["the disk is filling, and retention keeps the open dead letters in {} until it has written them again; " +
+    "if this lasts, add disk space, or export them and then drop them with {}",
     "磁盘将满，而 {0} 中未处理的死信在被重新写入之前仍被保留；若持续如此，请扩充磁盘，或先导出它们，再用 {1} 删除"],
   ["the disk is filling, and retention keeps what group {} has missed of {}; redeliver it while sends work, or drop it with {}",
     "磁盘将满，而消费者组 {0} 遗漏的 {1} 消息仍被保留；请趁还能发送时重投，或用 {2} 放弃"],
