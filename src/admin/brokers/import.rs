@@ -2,6 +2,7 @@
 
 mod entry;
 mod file;
+mod tables;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -59,7 +60,7 @@ async fn import_all<T: Entry + 'static>(
     cluster: Cluster,
     args: &ImportArgs,
 ) -> Result<Plan<Vec<ImportedEntry>, Vec<String>>> {
-    let entries: Vec<T> = file::read(&cluster, &args.file)?;
+    let entries: Vec<T> = file::read(&cluster, &args.file).await?;
     let masters = prepare(&cluster, &entries).await?;
     let mut changes = Vec::new();
     let mut replaced = Vec::new();

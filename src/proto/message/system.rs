@@ -120,9 +120,20 @@ pub(crate) fn is_internal_topic(topic: &str) -> bool {
     internal.contains(&topic) || topic.starts_with(SYSTEM_TOPIC_PREFIX)
 }
 
+/// The prefix of a system topic whose name ends in its cluster's name.
+const REVIVE_PREFIX: &str = "rmq_sys_REVIVE_LOG_";
+/// The prefix of a system topic whose name ends in its broker's name.
+const MEMBER_PREFIX: &str = "rmq_sys_SYNC_BROKER_MEMBER_";
+
+/// The name of the cluster or the broker in the name of a system topic of RocketMQ 5.
+#[cfg(feature = "operations")]
+pub(crate) fn owner_named_by(topic: &str) -> Option<&str> {
+    topic.strip_prefix(REVIVE_PREFIX).or_else(|| topic.strip_prefix(MEMBER_PREFIX))
+}
+
 /// The topic in which Apache's broker keeps the check points and acks of POP consumers.
 pub(crate) fn revive_topic(cluster: &str) -> String {
-    format!("{SYSTEM_TOPIC_PREFIX}REVIVE_LOG_{cluster}")
+    format!("{REVIVE_PREFIX}{cluster}")
 }
 
 /// Groups that are usable without being created.
@@ -180,7 +191,7 @@ pub fn boot_topics(options: &BootOptions<'_>) -> Vec<BootTopic> {
         topic(SCHEDULE_TOPIC, SCHEDULE_TOPIC_QUEUES, READ_WRITE),
         topic(&names::reply_topic(options.cluster), 1, READ_WRITE),
         topic(&revive_topic(options.cluster), options.revive_queues, READ_WRITE),
-        topic(&format!("rmq_sys_SYNC_BROKER_MEMBER_{}", options.broker), 1, INHERIT),
+        topic(&format!("{MEMBER_PREFIX}{}", options.broker), 1, INHERIT),
         topic(TRANS_HALF_TOPIC, 1, READ_WRITE),
         topic(TRANS_OP_HALF_TOPIC, 1, READ_WRITE),
     ];

@@ -1,20 +1,17 @@
 //! Reads an import file of topics or consumer groups. It rejects unknown fields, which the same types ignore on the
 //! wire.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::entry::Entry;
-use crate::admin::definition::inventory::{is_application_topic, is_proxy_internal};
+use super::tables::{Tables, application_groups, application_topics};
 use crate::admin::{Cluster, Failure};
 use crate::maps::CollectMap;
-use crate::proto::body::permission::INHERIT;
-use crate::proto::body::{SubscriptionGroupConfig, TopicConfig, from_slice, to_vec};
-use crate::proto::message::system::{is_system_group, is_system_topic};
+use crate::proto::body::{TopicConfig, from_slice, to_vec};
 
 /// The size limit of an import file. It is half a frame, because the request spells out the defaults that a file may
 /// omit.
@@ -23,22 +20,31 @@ const FILE_BYTES_MAX: usize = 8 << 20;
 const DERIVED: [&str; 2] = ["topicMessageType", "retryPolicy"];
 
 /// Reads the file's entries, and puts `+` before each attribute key that has no sign, as brokers require.
-pub fn read<T: Entry>(cluster: &Cluster, file: &Path) -> Result<Vec<T>> {
+pub async fn read<T: Entry>(cluster: &Cluster, file: &Path) -> Result<Vec<T>> {
     let bytes = cluster.env.disk.read_to_end(file, FILE_BYTES_MAX + 1);
     let bytes = bytes.with_context(|| format!("cannot read {}", file.display()))?;
     if bytes.len() > FILE_BYTES_MAX {
         return Err(Failure::usage(format!("{} has more than {FILE_BYTES_MAX} bytes; split it", file.display())).into());
     }
-    parse(&bytes).map_err(|error| Failure::usage(format!("{}: {error:#}", file.display())).into())
+    let mistake = |error: anyhow::Error| Failure::usage(format!("{}: {error:#}", file.display()));
+    if !bytes.trim_ascii_start().starts_with(b"{") {
+        return Ok(parse(&bytes).map_err(mistake)?);
+    }
+    // Apache's own files have every field that their release knows, so only the known fields are passed on.
+    let tables: Tables = from_slice(&bytes).map_err(|error| mistake(error.into()))?;
+    let array = if T::NOUN == TopicConfig::NOUN {
+        to_vec(&application_topics(cluster, tables.topic_config_table).await?)
+    } else {
+        to_vec(&application_groups(tables.subscription_group_table))
+    };
+    Ok(parse(&array).map_err(mistake)?)
 }
 
+/// Parses a JSON array of entries.
 fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
     let noun = T::NOUN;
-    let is_table = bytes.trim_ascii_start().starts_with(b"{");
-    let mut entries: Vec<T> = if is_table { of_table(bytes)? } else { from_slice(bytes)? };
-    // Do not check Apache's own files for unknown fields: they have every field that their release knows.
-    let written: Vec<Value> =
-        if is_table { entries.iter().map(|entry| json!(entry)).collect() } else { from_slice(bytes)? };
+    let mut entries: Vec<T> = from_slice(bytes)?;
+    let written: Vec<Value> = from_slice(bytes)?;
     let mut names = BTreeSet::new();
     let has_names = !entries.is_empty() && entries.iter().all(|entry| !entry.name().is_empty());
     anyhow::ensure!(has_names, "it needs at least one object, each with a `{noun}Name`");
@@ -50,33 +56,6 @@ fn parse<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
         *entry.attributes() = std::mem::take(entry.attributes()).into_iter().map(signed).collect_map();
     }
     Ok(entries)
-}
-
-/// The applications' entries in `topics.json`, `subscriptionGroup.json`, or the file of `mqadmin exportMetadata`.
-fn of_table<T: Entry>(bytes: &[u8]) -> Result<Vec<T>> {
-    #[derive(Default, Deserialize)]
-    #[serde(default, rename_all = "camelCase")]
-    struct Tables {
-        topic_config_table: BTreeMap<String, TopicConfig>,
-        subscription_group_table: BTreeMap<String, SubscriptionGroupConfig>,
-    }
-    let Tables { topic_config_table: mut topics, subscription_group_table: mut groups } = from_slice(bytes)?;
-    // Skip system topics. A broker's topics of its own name and of its cluster's name are the only ones with the
-    // inherit bit.
-    topics.retain(|name, it| {
-        is_application_topic(name)
-            && !is_system_topic(name)
-            && !is_proxy_internal(name)
-            && it.perm & INHERIT == 0
-            && !name.ends_with("_REPLY_TOPIC")
-    });
-    groups.retain(|name, _| !is_system_group(name) && !is_proxy_internal(name));
-    let entries = if T::NOUN == TopicConfig::NOUN {
-        to_vec(&Vec::from_iter(topics.values()))
-    } else {
-        to_vec(&Vec::from_iter(groups.values()))
-    };
-    Ok(from_slice(&entries)?)
 }
 
 /// Rejects any field or value under `key` that the file has but that parsing did not keep.

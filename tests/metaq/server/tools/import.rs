@@ -73,3 +73,31 @@ fn an_import_is_read_strictly_and_takes_apaches_files() {
     site.done(&format!("{typed} --yes"));
     assert_eq!(site.rows(&format!("{typed} --dry-run"), "{changes}"), "none");
 }
+
+#[test]
+fn an_import_takes_every_topic_of_an_application_and_names_those_that_it_takes_for_a_brokers() {
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
+    let of_applications = [("Orders", 6), ("SMS_REPLY_TOPIC", 6), ("Template", 7)];
+    let of_release_4 = [("Old", 7), ("Old_REPLY_TOPIC", 6), ("old-a", 7), ("SELF_TEST_TOPIC", 6), ("%RETRY%g", 6)];
+    let of_release_5 = [("rmq_sys_REVIVE_LOG_Old", 6), ("rmq_sys_SYNC_BROKER_MEMBER_old-a", 1)];
+    let file = |topics: &[&[(&str, i32)]]| {
+        let entry = |&(name, perm): &(&str, i32)| (name.to_owned(), json!({ "topicName": name, "perm": perm }));
+        let table: Value = topics.concat().iter().map(entry).collect();
+        import(&site, "topics", &json!({ "topicConfigTable": table }))
+    };
+    let expect = |topics: &[&[(&str, i32)]], taken: &str, left_out: Option<&str>| {
+        let ran = site.exits(&format!("{} --dry-run --format {{name}}", file(topics)), 0, "");
+        assert_eq!(Vec::from_iter(ran.out.lines()).join(" "), taken);
+        assert_eq!(ran.err.lines().find_map(|line| Some(line.split_once("a broker's name: ")?.1)), left_out);
+    };
+    let all = "Orders SMS_REPLY_TOPIC Template";
+    expect(&[&of_applications], all, None);
+    expect(&[&of_applications, &[("C_REPLY_TOPIC", 6)]], all, Some("C_REPLY_TOPIC"));
+    expect(&[&of_applications, &of_release_4, &of_release_5], all, Some("Old, Old_REPLY_TOPIC, old-a"));
+    expect(&[&of_applications, &of_release_4], "Orders SMS_REPLY_TOPIC", Some("Old, Old_REPLY_TOPIC, Template, old-a"));
+
+    let line = file(&[&of_applications, &of_release_4, &of_release_5]);
+    site.exits(&format!("{line} --yes"), 0, "Old, Old_REPLY_TOPIC, old-a");
+    site.until("topic list --format {topic}", |ran| Vec::from_iter(ran.out.lines()).join(" ") == all);
+}
