@@ -6,7 +6,7 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgAction, Args, Command, CommandFactory, Error, FromArgMatches};
 
 use super::support::connect::ClusterArgs;
-use super::support::output::choose_log_format;
+use super::support::output::{choose_log_format, tell};
 use super::support::show::ListArgs;
 use super::{Cli, mqadmin};
 
@@ -54,6 +54,7 @@ const FOREIGN_WORD_HINTS: &[(&str, &str, &str)] = &[
     ("broker", "list", "show the brokers with `metaq cluster list`"),
     ("", "mqnamesrv", "start a NameServer with `metaq nameserver`"),
     ("", "mqbroker", "start a broker with `metaq broker`"),
+    ("", "mqadmin", "run the commands of RocketMQ's tool with `metaq mqadmin`"),
     ("", "proxy", NO_PROXY),
     ("", "mqproxy", NO_PROXY),
     ("", "controller", NO_CONTROLLER),
@@ -81,7 +82,11 @@ pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Er
     let mut words = words.into_iter().collect::<Vec<OsString>>();
     move_options_behind_command(&root, &mut words);
     spell_out_proxy_options(&mut words);
+    trim_mqadmin_words(&mut words);
     correct_mqadmin_case(&root, &mut words);
+    for stray in take_stray_mqadmin_words(&root, &mut words) {
+        tell!("note: `{}` belongs to no option, and has no effect", stray.display());
+    }
     let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_metaq_hint(error, &words))?;
     choose_log_format(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
@@ -124,6 +129,34 @@ fn spell_out_proxy_options(words: &mut [OsString]) {
             }
         }
     }
+}
+
+/// Trims like Java's `trim`, which RocketMQ's tool applies to its values. So a script's lines may end in CR LF.
+fn trim_mqadmin_words(words: &mut [OsString]) {
+    if words.get(1).is_none_or(|first| first != "mqadmin") {
+        return;
+    }
+    for word in &mut words[2..] {
+        if let Some(text) = word.to_str() {
+            *word = text.trim_matches(|letter| letter <= ' ').into();
+        }
+    }
+}
+
+/// Removes the words that are neither an option nor its value, which RocketMQ's tool ignores, and returns those that are
+/// not empty. A command that changes something keeps them and is refused: a mistyped `-b` would widen its change.
+fn take_stray_mqadmin_words(root: &Command, words: &mut Vec<OsString>) -> Vec<OsString> {
+    let Some(command) = mqadmin_command(root, words) else { return Vec::new() };
+    let only_reads = mqadmin::only_reads(command.get_name());
+    let mut may_be_value = false;
+    let is_stray = |word: &mut OsString| {
+        let word = word.to_string_lossy();
+        let is_option = word.starts_with('-');
+        let is_stray = !is_option && !may_be_value && (only_reads || word.is_empty());
+        may_be_value = is_option && option_len(command, &word) != Some(1);
+        is_stray
+    };
+    words.extract_if(3.., is_stray).filter(|word| !word.is_empty()).collect()
 }
 
 /// Corrects the case of an `mqadmin` command's name, since RocketMQ's tool ignores case.
@@ -174,12 +207,29 @@ fn with_metaq_hint(mut error: Error, words: &[OsString]) -> Error {
         let ours = about.split('`').nth(1)?.split(" --").next()?;
         Some(format!("RocketMQ's option is not available here; `metaq {ours} --help` has metaq's options"))
     };
-    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing).or_else(setting).or_else(option) {
+    let script = || if first == unknown.as_str() { hint_for_start_line(&words[1..]) } else { None };
+    let known = known.map(|(_, _, tip)| (*tip).to_owned());
+    if let Some(tip) = known.or_else(missing).or_else(setting).or_else(option).or_else(script) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error
+}
+
+/// The hint for a command line of Apache's image, such as `sh mqbroker` or `bash -c 'bin/mqnamesrv'`.
+fn hint_for_start_line(words: &[OsString]) -> Option<String> {
+    const IN_A_CONTAINER: &str = "metaq's image has no shell, and its command is the words after `metaq`";
+    let words = Vec::from_iter(words.iter().filter_map(|word| word.to_str()));
+    let hint_for = |name: &str| {
+        let mut scripts = FOREIGN_WORD_HINTS.iter().filter(|(_, word, _)| word.starts_with("mq"));
+        scripts.find(|(_, script, _)| *script == name).map(|(_, _, hint)| hint)
+    };
+    let mut names = words.iter().flat_map(|word| word.split(|letter: char| !letter.is_alphanumeric()));
+    if let Some(hint) = names.find_map(hint_for) {
+        return Some(format!("{hint}; {IN_A_CONTAINER}"));
+    }
+    matches!(words.first()?.rsplit('/').next(), Some("sh" | "bash")).then(|| IN_A_CONTAINER.to_owned())
 }
 
 #[cfg(test)]

@@ -122,8 +122,8 @@ impl AccessCommand {
     /// The new secret. It is kept out of the translated command line, which is printed.
     pub fn secret(&self) -> Option<&str> {
         match self {
-            AccessCommand::CreateUser { password, .. } => Some(password.trim()),
-            AccessCommand::UpdateUser { password, .. } => password.as_deref().map(str::trim),
+            AccessCommand::CreateUser { password, .. } => Some(password),
+            AccessCommand::UpdateUser { password, .. } => password.as_deref(),
             _ => None,
         }
     }
@@ -135,7 +135,7 @@ impl AccessCommand {
                 user.words("user create").flag("--super", is_super)
             }
             AccessCommand::UpdateUser { user, password, user_type, status } => {
-                let lower = |word: String| word.trim().to_lowercase();
+                let lower = |word: String| word.to_lowercase();
                 let words = user.words("user update").flag("--reset-secret", password.is_some());
                 words.option("--type", user_type.map(lower)).option("--status", status.map(lower))
             }
@@ -143,7 +143,7 @@ impl AccessCommand {
             AccessCommand::GetUser(user) => user.words("user list"),
             AccessCommand::ListUser { brokers, .. } => Words::new("user list").brokers(brokers),
             AccessCommand::CreateAcl(args) | AccessCommand::UpdateAcl(args) => {
-                let words = args.subject.words("acl create").trimmed_name(&args.actions).option("--from", args.from);
+                let words = args.subject.words("acl create").name(args.actions).option("--from", args.from);
                 let words = words.flag("--deny", args.decision.eq_ignore_ascii_case("deny"));
                 args.resources.split(',').fold(words, Words::trimmed_name)
             }
@@ -163,7 +163,7 @@ impl AccessCommand {
 
 impl User {
     fn words(self, command: &str) -> Words {
-        Words::new(command).trimmed_name(&self.name).brokers(self.brokers)
+        Words::new(command).name(self.name).brokers(self.brokers)
     }
 }
 
@@ -174,5 +174,5 @@ impl Subject {
 }
 
 fn user_of(subject: &str) -> Result<String, String> {
-    subject_user(subject.trim()).map(str::to_owned)
+    subject_user(subject).map(str::to_owned)
 }

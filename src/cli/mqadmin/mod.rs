@@ -119,6 +119,24 @@ enum Mqadmin {
     Access(AccessCommand),
 }
 
+/// Whether the command of this name changes nothing, whatever its options are.
+pub fn only_reads(command: &str) -> bool {
+    const BEGINNINGS: [&str; 6] = ["get", "list", "print", "topic", "consumer", "producer"];
+    const OTHERS: [&str; 10] = [
+        "statsAll",
+        "clusterList",
+        "brokerStatus",
+        "brokerConsumeStats",
+        "haStatus",
+        "consumeMessage",
+        "queryCq",
+        "queryMsgByKey",
+        "queryMsgByOffset",
+        "queryMsgTraceById",
+    ];
+    BEGINNINGS.iter().any(|beginning| command.starts_with(beginning)) || OTHERS.contains(&command)
+}
+
 /// Runs `metaq mqadmin`. `run_words` runs a translated `metaq` command line.
 pub fn run(args: MqadminArgs, run_words: impl FnOnce(Vec<String>) -> Result<ExitCode>) -> Result<ExitCode> {
     let nameservers = args.nameservers.clone();
@@ -272,7 +290,7 @@ fn words(command: Mqadmin) -> Result<Words> {
         Mqadmin::UpdateSubGroup(args) => {
             // As in RocketMQ's tool, an omitted setting gets its default, but an omitted attribute is kept.
             let words = Words::new("group create --replace --keep-lite").name(args.group).brokers(args.brokers);
-            let words = words.option("--attribute", args.attributes.filter(|list| !list.trim().is_empty()));
+            let words = words.option("--attribute", args.attributes.filter(|list| !list.is_empty()));
             let words = words.option("--retry-policy", args.retry_policy);
             let words = words.option("--consume", args.consume).option("--from-min", Some(args.from_min == Some(true)));
             let words = words.option("--broadcast", Some(args.broadcast == Some(true)));
@@ -281,9 +299,9 @@ fn words(command: Mqadmin) -> Result<Words> {
             words.option("--read-from", args.read_from).option("--read-slowly-from", args.read_slowly_from)
         }
         Mqadmin::SetConsumeMode(args) => {
-            let mode = args.mode.trim().to_lowercase();
+            let mode = args.mode.to_lowercase();
             let share = args.share.filter(|share| *share > 0 && mode == "pop");
-            let words = Words::new("group mode").trimmed_name(&args.group).trimmed_name(&args.topic).name(mode);
+            let words = Words::new("group mode").name(args.group).name(args.topic).name(mode);
             words.option("--share", share).brokers(args.brokers)
         }
         Mqadmin::ProducerConnection(args) => Words::new("group producers").name(args.group).name(args.topic),
@@ -320,8 +338,8 @@ fn words(command: Mqadmin) -> Result<Words> {
             words.option("--from", Some(offset(args.offset))).cluster(args.shown.cluster)
         }
         Mqadmin::SendMessage(args) => {
-            let words = Words::new("send").name(args.topic).name(trimmed(args.body));
-            let words = words.option("--key", args.key.map(trimmed)).option("--tag", args.tags.map(trimmed));
+            let words = Words::new("send").name(args.topic).name(args.body);
+            let words = words.option("--key", args.key).option("--tag", args.tags);
             words.option("--queue", queue_name(args.broker, args.queue)).flag("--trace", args.traced == Some(true))
         }
         Mqadmin::PrintMsg(args) => print(args),
@@ -360,14 +378,9 @@ fn listed(command: &str, args: Listed) -> Words {
     Words::new(command).brokers(Brokers { cluster: args.cluster.flatten(), broker: args.broker })
 }
 
-/// Trims like Java's `trim`, which RocketMQ's tool applies to every value.
-fn trimmed(text: String) -> String {
-    text.trim_matches(|letter| letter <= ' ').to_owned()
-}
-
 /// Translates a time. RocketMQ's tool reads every number as milliseconds since 1970, however many digits it has.
 fn time(text: String) -> String {
-    text.trim().parse::<i64>().map_or(text, |millis| format!("@{}ms", millis.max(0)))
+    text.parse::<i64>().map_or(text, |millis| format!("@{}ms", millis.max(0)))
 }
 
 /// Formats an offset so that metaq does not parse it as a time.
@@ -378,7 +391,7 @@ fn offset(offset: i64) -> String {
 
 /// Parses the force option, which defaults to true. As in Java's `parseBoolean`, any value but `true` is false.
 fn is_forced(force: Option<String>) -> bool {
-    force.is_none_or(|force| force.trim().eq_ignore_ascii_case("true"))
+    force.is_none_or(|force| force.eq_ignore_ascii_case("true"))
 }
 
 fn reset(args: ResetOffsetByTime) -> Result<Words> {
@@ -390,7 +403,7 @@ fn reset(args: ResetOffsetByTime) -> Result<Words> {
         // RocketMQ's tool would drop the offset and move every queue to the time of -s.
         return Err(Failure::usage("an offset belongs to one queue").hint("add `-b BROKER -q QUEUE`").into());
     }
-    let to = match (args.offset, args.time.trim(), args.time.trim().parse::<i64>()) {
+    let to = match (args.offset, args.time.as_str(), args.time.parse::<i64>()) {
         (Some(number), ..) => offset(number),
         (None, "now" | "currentTimeMillis", _) | (None, _, Ok(..0)) => "end".to_owned(),
         (None, _, Ok(0)) => "begin".to_owned(),

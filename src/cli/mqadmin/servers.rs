@@ -159,13 +159,13 @@ impl ServerCommand {
             ServerCommand::UpdateNamesrvConfig(pair) => {
                 Words::new("cluster config set").name(NAMESERVERS.to_owned()).name(pair.setting())
             }
-            ServerCommand::WipeWritePerm(args) => Words::new("broker drain --routes-only").trimmed_name(&args.broker),
-            ServerCommand::AddWritePerm(args) => Words::new("broker undrain --routes-only").trimmed_name(&args.broker),
+            ServerCommand::WipeWritePerm(args) => Words::new("broker drain --routes-only").name(args.broker),
+            ServerCommand::AddWritePerm(args) => Words::new("broker undrain --routes-only").name(args.broker),
             ServerCommand::UpdateKvConfig { namespace, pair } => {
-                Words::new("cluster kv put").trimmed_name(&namespace).trimmed_name(&pair.key).trimmed_name(&pair.value)
+                Words::new("cluster kv put").name(namespace).name(pair.key).name(pair.value)
             }
             ServerCommand::DeleteKvConfig { namespace, key } => {
-                Words::new("cluster kv delete --yes").trimmed_name(&namespace).trimmed_name(&key)
+                Words::new("cluster kv delete --yes").name(namespace).name(key)
             }
             ServerCommand::CleanExpiredCq(args) => args.words("expired-queues", true),
             // Not on slaves: a slave refuses, because it may have messages of topics whose config it has not replicated
@@ -174,16 +174,16 @@ impl ServerCommand {
             ServerCommand::DeleteExpiredCommitLog(args) => args.words("expired-log", true),
             ServerCommand::HaStatus { brokers, .. } => Words::new("cluster list").brokers(brokers),
             ServerCommand::BrokerConsumeStats { broker, level, order, .. } => {
-                let words = Words::new("broker lag").trimmed_name(&broker).option("--min", Some(level));
+                let words = Words::new("broker lag").name(broker).option("--min", Some(level));
                 words.flag("--ordered", order == Some(true))
             }
-            ServerCommand::Producer { broker } => Words::new("broker producers").trimmed_name(&broker),
+            ServerCommand::Producer { broker } => Words::new("broker producers").name(broker),
             ServerCommand::QueryCq { topic, queue, index, count, broker, group } => {
-                let words = Words::new("offset entries").trimmed_name(&topic).option("--queue", Some(queue));
+                let words = Words::new("offset entries").name(topic).option("--queue", Some(queue));
                 let words = words.option("--from", Some(index)).option("--max", count).option("--group", group);
                 words.brokers(Brokers { cluster: None, broker })
             }
-            ServerCommand::TopicClusterList { topic } => Words::new("topic brokers").trimmed_name(&topic),
+            ServerCommand::TopicClusterList { topic } => Words::new("topic brokers").name(topic),
             ServerCommand::UpdateTopicList(args) => args.words("topics"),
             ServerCommand::UpdateSubGroupList(args) => args.words("groups"),
         }
@@ -192,7 +192,7 @@ impl ServerCommand {
 
 impl Pair {
     fn setting(&self) -> String {
-        format!("{}={}", self.key.trim(), self.value.trim())
+        format!("{}={}", self.key, self.value)
     }
 }
 
@@ -207,10 +207,10 @@ impl Cleaned {
 
 impl Imported {
     fn words(self, kind: &str) -> Words {
-        Words::new("cluster import --yes").name(kind.to_owned()).trimmed_name(&self.file).brokers(self.brokers)
+        Words::new("cluster import --yes").name(kind.to_owned()).name(self.file).brokers(self.brokers)
     }
 }
 
 fn broker_or_all(broker: Option<String>) -> String {
-    broker.as_deref().map_or(ALL, str::trim).to_owned()
+    broker.unwrap_or_else(|| ALL.to_owned())
 }

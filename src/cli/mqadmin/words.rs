@@ -19,7 +19,7 @@ impl Words {
         self
     }
 
-    /// Adds a positional argument, trimmed as RocketMQ's tool trims every value.
+    /// Adds an item of a list as a positional argument, without the white space around it.
     pub fn trimmed_name(self, name: &str) -> Words {
         self.name(name.trim().to_owned())
     }
@@ -41,11 +41,11 @@ impl Words {
     }
 
     pub fn cluster(self, cluster: Option<String>) -> Words {
-        self.option("--cluster", cluster.as_deref().map(str::trim))
+        self.option("--cluster", cluster)
     }
 
     pub fn brokers(self, brokers: Brokers) -> Words {
-        self.cluster(brokers.cluster).option("--broker", brokers.broker.as_deref().map(str::trim))
+        self.cluster(brokers.cluster).option("--broker", brokers.broker)
     }
 
     pub fn finish(self) -> Vec<String> {

@@ -96,3 +96,36 @@ fn shells_and_manuals_are_served() {
     let page = std::fs::read_to_string(directory.path().join("man1/metaq-dlq-redrive.1")).unwrap();
     assert!(page.contains("The messages go to the group"), "{page}");
 }
+
+#[test]
+fn the_start_lines_of_apaches_image_get_a_tip() {
+    let lines: [(&[&str], &str); 7] = [
+        (&["sh", "mqbroker"], "`metaq broker`"),
+        (&["sh", "mqbroker", "-n", "namesrv:9876", "--enable-proxy"], "`metaq broker`"),
+        (&["./mqnamesrv"], "`metaq nameserver`"),
+        (&["/bin/bash", "/home/rocketmq/rocketmq-5.3.2/bin/mqproxy"], "`--grpc HOST:PORT`"),
+        (&["sh", "-c", "sleep 5 && sh mqbroker -c broker.conf"], "`metaq broker`"),
+        (&["sh", "mqadmin", "topicList"], "`metaq mqadmin`"),
+        (&["bash", "start.sh"], "has no shell"),
+    ];
+    for (line, tip) in lines {
+        let ran = run(line);
+        assert!(ran.code == Some(2) && ran.err.contains(tip) && ran.err.contains("has no shell"), "{line:?}: {ran:?}");
+    }
+    assert!(!run("topic mqbroker").err.contains("has no shell"));
+}
+
+#[test]
+fn mqadmin_trims_values_and_passes_over_stray_words_unless_it_changes_something() {
+    let server = Server::start();
+    server.done(&["mqadmin", "updateTopic", "-c", "DefaultCluster", "-t", " Orders\r", "-r", "4", "-w", "4\r"]);
+    server.done(&["mqadmin", "updateTopic", "-t", "Pay", "-r", "2", "-w", "2", "\r"]);
+    server.until("topic list --format {topic}={queues}", |ran| ran.out == "Orders=4\nPay=2\n");
+
+    let status = server.done(&["mqadmin", "topicStatus", "-t", "Orders\r"]);
+    for line in ["mqadmin topicStatus topicList -t Orders", "mqadmin topicStatus --topic Orders topicList"] {
+        assert_eq!(server.exits(line, 0, "`topicList` belongs to no option").out, status);
+    }
+    server.exits("mqadmin deleteTopic -t Pay c Other", 2, "unexpected argument 'c'");
+    server.done("topic show Pay");
+}

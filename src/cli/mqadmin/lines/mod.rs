@@ -79,7 +79,6 @@ impl Lines {
     }
 
     fn read_by(command: &Mqadmin) -> Option<Lines> {
-        let trimmed = |text: &String| text.trim().to_owned();
         let (cluster, broker, reading) = match command {
             Mqadmin::TopicList(Listed { cluster: None, broker }) => (None, broker.as_ref(), Reading::TopicList),
             Mqadmin::TopicList(Listed { cluster: Some(cluster), broker }) => {
@@ -96,8 +95,7 @@ impl Lines {
             }
             Mqadmin::GetBrokerConfig(it) => (it.cluster.as_ref(), it.broker.as_ref(), Reading::BrokerConfig),
             Mqadmin::ConsumerProgress(it) => {
-                let shows_clients =
-                    it.show_client.as_ref().is_some_and(|flag| flag.trim().eq_ignore_ascii_case("true"));
+                let shows_clients = it.show_client.as_ref().is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
                 let progress = |group| Reading::GroupProgress { group, topic: it.topic.clone(), shows_clients };
                 (it.cluster.as_ref(), None, it.group.clone().map_or(Reading::GroupList, progress))
             }
@@ -118,11 +116,11 @@ impl Lines {
                 (brokers.cluster.as_ref(), brokers.broker.as_ref(), Reading::Replication)
             }
             Mqadmin::Server(ServerCommand::TopicClusterList { topic }) => {
-                (None, None, Reading::TopicClusters(trimmed(topic)))
+                (None, None, Reading::TopicClusters(topic.clone()))
             }
             _ => return None,
         };
-        Some(Lines::Read(Brokers { cluster: cluster.map(trimmed), broker: broker.map(trimmed) }, reading))
+        Some(Lines::Read(Brokers { cluster: cluster.cloned(), broker: broker.cloned() }, reading))
     }
 
     /// Whether the output reports a change, which has to be made first.
@@ -181,7 +179,7 @@ impl Operation {
             Mqadmin::UpdateOrderConf(it) if it.method == "get" => Operation::KeyQueues,
             Mqadmin::ProducerConnection(_) => Operation::GroupProducers,
             Mqadmin::ResetOffsetByTime(it) => {
-                let time = it.time.trim().to_owned();
+                let time = it.time.clone();
                 Operation::Reset(match &it.broker {
                     Some(broker) => ResetLines::OneQueue { time, broker: broker.clone() },
                     None => ResetLines::Topic { time, is_forced: is_forced(it.force.clone()) },
