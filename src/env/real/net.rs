@@ -3,11 +3,12 @@
 mod interfaces;
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd};
 use std::pin::Pin;
 use std::sync::OnceLock;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
@@ -16,6 +17,8 @@ use crate::env::{BoxFuture, Executor, Listener, Net, Stream};
 
 /// Connections that the kernel queues while the broker does not accept.
 const ACCEPT_BACKLOG: u32 = 1024;
+/// How long a start waits for another server on this machine to take a connection.
+const PROBE_LIMIT: Duration = Duration::from_millis(250);
 
 /// The machine's TCP.
 pub(super) struct TcpNet;
@@ -23,7 +26,11 @@ pub(super) struct TcpNet;
 impl Net for TcpNet {
     fn listen(&self, address: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
         Box::pin(async move {
-            let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+            // With SO_REUSEADDR, macOS binds a specific address beside a wildcard, and takes that server's clients.
+            if !cfg!(linux_calls) && is_served(address).await {
+                return Err(io::ErrorKind::AddrInUse.into());
+            }
+            let socket = socket_for(address)?;
             // A restarted broker takes its port back while old connections still linger in TIME_WAIT.
             socket.set_reuseaddr(true)?;
             if address.is_ipv6() && address.ip().is_unspecified() {
@@ -69,6 +76,27 @@ impl Net for TcpNet {
     }
 }
 
+fn socket_for(address: SocketAddr) -> io::Result<TcpSocket> {
+    if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }
+}
+
+/// Whether a server on this machine takes connections at `address`. For a wildcard, loopback is tried.
+async fn is_served(mut address: SocketAddr) -> bool {
+    if address.port() == 0 {
+        return false;
+    }
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    let connect = async {
+        let socket = socket_for(address)?;
+        // This fails for another machine's address, so no connection leaves this one.
+        socket.bind(SocketAddr::new(address.ip(), 0))?;
+        socket.connect(address).await
+    };
+    matches!(tokio::time::timeout(PROBE_LIMIT, connect).await, Ok(Ok(_)))
+}
+
 /// Makes `[::]` serve both families, whatever the system's default is. Where that is refused it serves IPv6 alone.
 fn accept_ipv4_too(socket: &TcpSocket) {
     let off: libc::c_int = 0;
@@ -94,9 +122,13 @@ impl Listener for Accepting {
 
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
         Box::pin(async move {
-            let (stream, peer) = self.0.accept().await?;
-            stream.set_nodelay(true)?;
-            Ok((Box::new(Connection(stream)) as Box<dyn Stream>, unmapped(peer)))
+            loop {
+                let (stream, peer) = self.0.accept().await?;
+                // On macOS this fails once the client has reset the connection, which is no fault of the listener.
+                if stream.set_nodelay(true).is_ok() {
+                    return Ok((Box::new(Connection(stream)) as Box<dyn Stream>, unmapped(peer)));
+                }
+            }
         })
     }
 }
@@ -142,5 +174,22 @@ impl Stream for Connection {
 
     fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_port_counts_as_served_only_while_a_server_listens_at_it() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let address = socket.local_addr().unwrap();
+        assert!(!is_served(address).await);
+
+        let _listener = socket.listen(ACCEPT_BACKLOG).unwrap();
+        assert!(is_served(address).await);
+        assert!(is_served((Ipv4Addr::UNSPECIFIED, address.port()).into()).await);
     }
 }
