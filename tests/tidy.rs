@@ -110,13 +110,13 @@ const READS_TEXT: [&str; 12] = [
     " != Some(\"",
 ];
 
-fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
+fn files_in(directory: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     entries.sort();
     for path in entries {
         if path.is_dir() {
-            sources(&path, found);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files_in(&path, found);
+        } else {
             found.push(path);
         }
     }
@@ -360,12 +360,25 @@ fn findings(sources: &[Source]) -> Vec<String> {
 fn read_sources(folder: &str) -> Vec<Source> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut files = Vec::new();
-    sources(&root, &mut files);
+    files_in(&root, &mut files);
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
     let read = |path: &PathBuf| Source {
         name: path.strip_prefix(&root).unwrap().display().to_string(),
         text: std::fs::read_to_string(path).unwrap(),
     };
     files.iter().map(read).collect()
+}
+
+/// Git for Windows takes paths of at most 260 characters, including the clone's own.
+#[test]
+fn the_paths_of_fixtures_leave_room_for_a_clone_on_windows() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut files = Vec::new();
+    for folder in ["tests/vectors", "tests/released", "fuzz/corpus"] {
+        files_in(&root.join(folder), &mut files);
+    }
+    files.retain(|path| path.strip_prefix(root).unwrap().as_os_str().len() > 130);
+    assert!(files.is_empty(), "{files:?}");
 }
 
 #[test]

@@ -447,6 +447,12 @@ pub fn vectors() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/store")
 }
 
+/// The path and content of the mini store's file that is kept outside its folder, because its path is too long for Windows.
+pub fn long_queue() -> (String, Vec<u8>) {
+    let path = format!("consumequeue/%RETRY%{}/0/{:020}", "G".repeat(130), 0);
+    (path, read_real(&vectors().join("bin/mini_store_long_queue.bin")))
+}
+
 /// Completes a future that never waits.
 pub fn now<T>(future: impl std::future::Future<Output = T>) -> T {
     futures::FutureExt::now_or_never(future).expect("it never waits on a disk in memory")

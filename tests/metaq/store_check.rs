@@ -10,7 +10,7 @@ use metaq::store::index::IndexGeometry;
 use proptest::prelude::*;
 
 use crate::forms::short_or_long;
-use crate::mem_disk::{MemDisk, read_real, vectors};
+use crate::mem_disk::{MemDisk, long_queue, read_real, vectors};
 
 const SEGMENT: u64 = 4096;
 const LOG_END: u64 = 4615;
@@ -22,6 +22,8 @@ fn root() -> PathBuf {
 fn mini_store() -> MemDisk {
     let disk = MemDisk::new();
     disk.copy_in(&vectors().join("mini-store"), &root());
+    let (path, content) = long_queue();
+    disk.put(root().join(path), &content);
     disk
 }
 

@@ -1,19 +1,20 @@
 //! The small store of the vectors, as a Java broker could have left it.
 
-use std::path::Path;
-
 use metaq::env::Millis;
 use metaq::store::FlushMode;
 
 use super::support::{Running, START, World, copy_tree};
+use crate::mem_disk::{long_queue, vectors};
+use crate::support::put;
 
 const RETRY_GROUP: usize = 121;
 
 /// A world whose store is a copy of the mini store.
 pub(super) fn mini_store() -> World {
     let world = World::new(FlushMode::Async);
-    let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/store/mini-store");
-    copy_tree(&vectors, world.directory.path());
+    copy_tree(&vectors().join("mini-store"), world.directory.path());
+    let (path, content) = long_queue();
+    put(world.directory.path(), &path, content);
     world
 }
 
