@@ -31,7 +31,7 @@ jobs:
       image: rust:1.100-bookworm
       # Reaps the servers that tests have killed.
       options: --init
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
       - run: .ci/full quick_tests

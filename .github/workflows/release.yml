@@ -1,9 +1,11 @@
 # A tag such as v1.2.3 makes a release. docs/internals/releasing.md has the steps before it.
+# A run that is started by hand does all but the tag's check and the publishing.
 name: Release
 
 on:
   push:
     tags: ["v[0-9]+.*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -14,6 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: .ci/release check "$GITHUB_REF_NAME"
+        if: github.event_name == 'push'
 
   check:
     needs: tag
@@ -59,6 +62,7 @@ jobs:
 
   publish:
     needs: [check, first-steps]
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     container: rust:1.100-bookworm
     timeout-minutes: 30

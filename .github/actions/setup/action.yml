@@ -6,7 +6,7 @@ runs:
     # The runner's user owns the checkout, and the container runs as root.
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       shell: bash
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
     # The image's Python is too old, and those of actions/setup-python need the runner's glibc.
