@@ -98,5 +98,6 @@ pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};
 #[cfg(feature = "operations")]
 pub(crate) use {
-    admin::REPLACEMENTS, admin::Search, admin::UNFINISHED_COMMANDS, consumer::Scanner, unpacking::Allowance,
+    admin::Gaps, admin::REPLACEMENTS, admin::Search, admin::UNFINISHED_COMMANDS, consumer::Scanner,
+    unpacking::Allowance,
 };

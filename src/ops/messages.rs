@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::admin::runtime::earliest_store_time;
 use crate::actors::state::{Lane, Log, store_failure};
 use crate::broker::BrokerError;
+use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;
 use crate::store::{QueryAnswer, StoreError, Wait};
@@ -30,11 +31,16 @@ pub(crate) fn by_unique_key(
 /// Returns a note for the remark of a key query that found nothing, if object storage has older messages that the key
 /// index does not cover.
 pub(crate) fn reach_of_keys(log: &Log) -> Option<String> {
+    let minutes = log.store.env.clock.now().since(indexed_since(log)?).div_ceil(60_000);
+    Some(format!("; keys are indexed only in the local log, which goes back about {minutes} min"))
+}
+
+/// The store time at which the key index begins, if object storage has older messages.
+pub(crate) fn indexed_since(log: &Log) -> Option<Millis> {
     log.store
         .tier
         .catalog(|catalog| catalog.ranges.front().filter(|oldest| oldest.from < log.store.min().0).map(drop))??;
-    let minutes = log.store.env.clock.now().since(earliest_store_time(&log.store)?).div_ceil(60_000);
-    Some(format!("; keys are indexed only in the local log, which goes back about {minutes} min"))
+    earliest_store_time(&log.store)
 }
 
 fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerError> {

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use super::dispatcher::with_index_record;
 use super::error::StoreError;
 use super::handle::Store;
-use super::index::KeyQuery;
+use super::index::{KeyQuery, QUERY_RECORDS_MAX};
 use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::proto::message::parse;
@@ -21,6 +21,8 @@ const RESPONSE_BYTES_MAX: usize = MAX_FRAME_LEN - 4096;
 pub struct QueryAnswer {
     /// Records appended to the output.
     pub records: usize,
+    /// Whether records may be missing: the limit of their number or size was reached, or one could not be read.
+    pub is_cut: bool,
     /// Store time of the last record indexed; 0 in an empty index (`indexLastUpdateTimestamp`).
     pub last_update_timestamp: Millis,
     /// Start of the last record indexed (`indexLastUpdatePhyoffset`).
@@ -54,15 +56,17 @@ impl Store {
         let mut record = Vec::new();
         let mut failed = None;
         let mut bytes = 0;
+        let mut is_full = false;
         let found = index.query(query, &mut |at| {
-            if bytes > RESPONSE_BYTES_MAX {
+            if is_full {
                 return false;
             }
             record.clear();
             match self.record_at(at, &mut record) {
                 Ok(()) if answers(&record, at, query, stored) => {
                     bytes += record.len();
-                    bytes <= RESPONSE_BYTES_MAX.max(record.len())
+                    is_full = bytes > RESPONSE_BYTES_MAX.max(record.len());
+                    !is_full
                 }
                 Ok(()) | Err(StoreError::NoRecord { .. }) => false,
                 Err(error) => {
@@ -74,13 +78,16 @@ impl Store {
         let found = found.map_err(StoreError::index)?;
         let mut answer = QueryAnswer {
             records: 0,
+            is_cut: is_full || failed.is_some() || found.offsets.len() >= query.max.min(QUERY_RECORDS_MAX),
             last_update_timestamp: found.last_update_timestamp,
             last_update_offset: found.last_update_offset,
         };
         for at in found.offsets {
             // The record may have expired since the index was searched.
-            if self.record_at(at, out).is_ok() {
-                answer.records += 1;
+            match self.record_at(at, out) {
+                Ok(()) => answer.records += 1,
+                Err(StoreError::NoRecord { .. }) => {}
+                Err(_) => answer.is_cut = true,
             }
         }
         match failed {

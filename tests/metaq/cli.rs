@@ -14,6 +14,7 @@ mod containers;
 mod defining;
 mod drifting;
 mod explaining;
+mod finding;
 mod group;
 mod growing;
 mod kept;

@@ -5,7 +5,7 @@ use clap::Args;
 
 use crate::admin::Cluster;
 use crate::admin::messages::bodies::contains;
-use crate::admin::messages::refuse_blank_in;
+use crate::admin::messages::{refuse_blank_in, refuse_reversed};
 use crate::admin::text::{When, Zone, option, zoned_text};
 use crate::client::Received;
 use crate::env::Millis;
@@ -64,6 +64,7 @@ impl FilterArgs {
         }
         let from = self.from.map_or(Ok(Millis(i64::MIN)), |when| cluster.start_time(when))?;
         let to = self.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
+        refuse_reversed(from, to)?;
         Ok(Filter { from, to, args: self.clone() })
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use clap::Args;
 
-use super::{not_found, refuse_blank_in};
+use super::{gaps, not_found, refuse_blank_in};
 use crate::admin::record::known_time;
 use crate::admin::text::Value::Millis as Span;
 use crate::admin::text::{Sentence, sentence};
@@ -91,15 +91,25 @@ pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<Messa
         note!(cluster, "warning: the data of {broker} is missing: it is down");
     }
     cluster.hint_if_partial(all.iter().any(|(_, states)| states.is_partial), "groups");
+    let mut gaps = Vec::new();
     if all.iter().any(|(_, states)| states.is_cut) {
-        note!(cluster, "warning: there may be more messages or groups than a broker has returned");
+        gaps.push("there may be more messages or groups than a broker has returned".to_owned());
     }
     let found = all.iter().flat_map(|(broker, states)| states.messages.iter().map(move |message| (broker, message)));
     let mut found = Vec::from_iter(found.map(|(broker, message)| explanation(broker, message, &all, cluster.now())));
     found.sort_by_key(|message| message.stored);
-    if found.is_empty() {
-        found.push(absent(&cluster, &args, &lookup, &all, &silent)?);
+    // An id that was found has no older messages to miss.
+    if args.key.is_some() || found.is_empty() {
+        gaps.extend(all.iter().find_map(|(_, states)| states.reach.clone()));
     }
+    let mut failure = None;
+    if found.is_empty() {
+        match absent(&cluster, &args, &lookup, &all, &silent) {
+            Ok(expired) => found.push(expired),
+            Err(error) => failure = Some(error),
+        }
+    }
+    gaps::report(&cluster, gaps, failure)?;
     Ok(found)
 }
 
@@ -170,8 +180,7 @@ fn absent(
         Some(key) => Failure::not_found(format!("topic `{}` has no message with key `{key}`", args.topic)),
         None => not_found(cluster, &lookup.key),
     };
-    let failure = failure.hint("it was never stored in this topic, or has expired; keys must match exactly");
-    Err(all.iter().find_map(|(_, states)| states.reach.clone()).into_iter().fold(failure, Failure::hint))
+    Err(failure.hint("it was never stored in this topic, or has expired; keys must match exactly"))
 }
 
 fn explanation(

@@ -4,6 +4,7 @@ pub mod bodies;
 pub mod cursor;
 mod delay;
 pub mod explain;
+mod gaps;
 pub mod list;
 pub mod merge;
 pub mod place;
@@ -25,14 +26,11 @@ use clap::Args;
 use self::bodies::{BodyArg, unpacked};
 use self::list::MessageList;
 use self::records::{Message, MessageDetails};
-use crate::admin::text::When;
+use crate::admin::text::{When, Zone, zoned_text};
 use crate::admin::{Cluster, Failure, Partial, note};
 use crate::client::{Error, Received, Search};
 use crate::env::Millis;
 use crate::proto::message::ids::parse_offset_message_id;
-
-/// The most messages with one key that a broker returns.
-const FOUND_MAX: usize = 64;
 
 #[derive(Debug, Args)]
 pub struct ShowMessage {
@@ -56,7 +54,7 @@ pub struct FindMessages {
     /// Only messages stored at or before this time
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub to: Option<When>,
-    /// Maximum number of messages per broker; a broker returns at most 64
+    /// Maximum number of messages per broker; a broker returns at most 64, and 16 MiB
     #[arg(long, value_name = "N", default_value_t = 64)]
     pub max: usize,
     #[command(flatten)]
@@ -77,10 +75,13 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
             found += 1;
             anyhow::Ok(())
         };
-        reach = cluster.admin.search(topic, Search::UniqueKey(id), take).await?;
-        if found > 1 {
+        let gaps = cluster.admin.search(topic, Search::UniqueKey(id), take).await?;
+        if !gaps.cut_at.is_empty() {
+            note!(cluster, "note: {found} or more messages of {topic} have this id; this is the newest");
+        } else if found > 1 {
             note!(cluster, "note: {found} messages of {topic} have this id; this is the newest");
         }
+        reach = gaps.reach;
         if let Some(newest) = newest {
             return unpacked(cluster, newest);
         }
@@ -140,22 +141,31 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     refuse_blank_in(&args.key)?;
     let from = args.from.map_or(Ok(Millis(0)), |when| cluster.start_time(when))?;
     let to = args.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
+    refuse_reversed(from, to)?;
     let mut found = MessageList::new(&cluster, args.body);
     let search = Search::Key { key: &args.key, from, to, limit: args.max };
-    let reach = cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
-    waiting::add_found(&cluster, (&args.topic, &args.key), from..=to, (&mut found, args.max)).await?;
+    let gaps = cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
+    let mut gaps = gaps::describe(&cluster, gaps, "choose an earlier end time");
+    let cut_at = waiting::add_found(&cluster, (&args.topic, &args.key), from..=to, (&mut found, args.max)).await?;
+    if !cut_at.is_empty() {
+        gaps.push(format!("more messages with this key may be waiting at {}", cut_at.join(", ")));
+    }
     found.sort();
     cluster.name_lost_brokers().await;
-    if found.len() >= args.max.min(FOUND_MAX) {
-        note!(
-            cluster,
-            "note: there may be more: a broker returns its newest {FOUND_MAX} at most; choose an earlier end time"
-        );
+    let failure = (found.len() == 0).then(|| {
+        Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
+            .hint("keys must match exactly; a new message takes a moment to be indexed")
+    });
+    Ok(Partial { outcome: gaps::report(&cluster, gaps, failure).map_err(Into::into), data: found.into_messages() })
+}
+
+/// Refuses a period that ends before it begins. No message lies in it, which would be mistaken for a finding.
+pub fn refuse_reversed(from: Millis, to: Millis) -> Result<(), Failure> {
+    if from <= to {
+        return Ok(());
     }
-    let failure = Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
-        .hint("keys must match exactly; a new message takes a moment to be indexed");
-    let failure = reach.into_iter().fold(failure, Failure::hint);
-    Ok(Partial { outcome: if found.len() > 0 { Ok(()) } else { Err(failure.into()) }, data: found.into_messages() })
+    let [from, to] = [from, to].map(|time| zoned_text(time, Zone::LOCAL));
+    Err(Failure::usage(format!("the times are reversed: the start, {from}, is after the end, {to}")))
 }
 
 /// Refuses a key with a space. Spaces separate keys, so no message can have such a key.

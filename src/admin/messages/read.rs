@@ -11,6 +11,7 @@ use super::merge::{Merge, weight};
 use super::place::{From, Place};
 use super::range::{Range, ends, named, readable};
 use super::records::Message;
+use super::refuse_reversed;
 use crate::admin::text::{count, words};
 use crate::admin::topics::waiting::note_elsewhere;
 use crate::admin::{Cluster, note};
@@ -185,6 +186,9 @@ pub(super) async fn ranges(
     let full_ranges = ends(cluster, queues).await?;
     let start = from.map(|from| from.start(cluster, &full_ranges)).transpose()?;
     let stop = to.map(|to| to.stop(cluster, &full_ranges)).transpose()?;
+    if let (Some(Place::Time(from)), Some(Place::Time(to))) = (start, stop) {
+        refuse_reversed(from, to)?;
+    }
     let mut ranges = Vec::new();
     for full_range in full_ranges {
         let to = stop.unwrap_or(Place::End).offset_in(cluster, &full_range).await?;

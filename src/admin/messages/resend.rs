@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::bodies::BodyArg;
 use super::list::MessageList;
-use super::send::SentMessage;
+use super::send::{BODY_MAX, SentMessage};
 use super::{look_up, records};
 use crate::admin::text::words;
 use crate::admin::topics::order;
@@ -143,7 +143,8 @@ pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<re
         return Err(Failure::refused(format!("the message cannot be copied: {error}")).into());
     }
     Ok(Plan::new(format!("send a copy of the message to topic {topic}"), changes, async move {
-        let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;
+        let producer =
+            cluster.client.producer("metaq-resend").body_max(BODY_MAX).timeout(Duration::from_secs(5)).start()?;
         let placement = Placements::default().of(&cluster, &topic, &message).await;
         let sent = placement.send(&producer, copy_of(&message, &topic)).await?;
         let sent = SentMessage::from(sent);

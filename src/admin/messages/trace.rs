@@ -6,9 +6,10 @@ use anyhow::Result;
 use clap::Args;
 
 use super::bodies::unpacked;
+use super::gaps;
 use crate::admin::record::known_time;
 use crate::admin::{Cluster, Failure, record};
-use crate::client::{Error, Received, Search, Trace, TraceKind};
+use crate::client::{Error, Gaps, Received, Search, Trace, TraceKind};
 use crate::env::Millis;
 use crate::proto::message::system::TRACE_TOPIC;
 use crate::proto::message::trace::RECORD_END;
@@ -50,20 +51,20 @@ pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<Vec<TraceEven
             .hint("set `traceTopicEnable=true` in broker.conf and restart the broker to create it")
             .into());
     }
-    let traces = read(&cluster, &args).await?;
-    if traces.is_empty() {
+    let (traces, gaps) = read(&cluster, &args).await?;
+    let failure = traces.is_empty().then(|| {
         let failure = Failure::refused(format!("no trace found for `{}`", args.id));
         let explain = cluster.command("message explain TOPIC --key KEY");
-        return Err(failure
+        failure
             .hint("clients need tracing enabled and write traces with a short delay; search by msgId")
             .hint(format!("gRPC clients write no traces; {explain} needs none"))
-            .into());
-    }
+    });
+    gaps::report(&cluster, gaps::describe(&cluster, gaps, "the oldest traces are left out"), failure)?;
     Ok(events(&traces))
 }
 
 /// Reads the message's traces, oldest first, each with the address from which it came.
-async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<(Trace, SocketAddr)>> {
+async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<(Vec<(Trace, SocketAddr)>, Gaps)> {
     let mut traces = Vec::new();
     let mut bytes = 0;
     let take = |message: Received| -> Result<()> {
@@ -78,9 +79,9 @@ async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<(Trace, Sock
         }
         Ok(())
     };
-    cluster.admin.search(&args.trace_topic, Search::all_with(&args.id), take).await?;
+    let gaps = cluster.admin.search(&args.trace_topic, Search::all_with(&args.id), take).await?;
     traces.sort_by_key(|(trace, _)| trace.order());
-    Ok(traces)
+    Ok((traces, gaps))
 }
 
 /// Builds one row for each send and each consumption. The start and end of a consumption are separate traces, and are

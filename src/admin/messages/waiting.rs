@@ -108,33 +108,43 @@ async fn each_page(
     Ok(false)
 }
 
-/// Adds the messages with this key that are yet to enter the topic, and were stored within `times`.
+/// Adds the messages with this key that are yet to enter the topic, and were stored within `times`. Returns the brokers
+/// at which there may be more.
 pub(super) async fn add_found(
     cluster: &Cluster,
     (topic, key): (&str, &str),
     times: std::ops::RangeInclusive<Millis>,
     (found, max_per_broker): (&mut MessageList, usize),
-) -> Result<()> {
+) -> Result<Vec<String>> {
     let brokers = cluster.admin.brokers_of(topic).await?;
     let max = max_per_broker.saturating_mul(brokers.len());
+    let is_wanted = |it: &&FoundMessage| {
+        let waits = matches!(it.state, MessageState::Waiting | MessageState::Due | MessageState::OpenTransaction);
+        waits && it.keys.iter().any(|own| own == key) && times.contains(&Millis(it.stored))
+    };
+    let mut cut_at = Vec::new();
     for broker in brokers {
-        // Brokers other than metaq's refuse this request.
-        let Ok(states) = cluster.admin.message_states(&broker, topic, key, None).await else { continue };
-        for message in states
-            .messages
-            .iter()
-            .filter(|it| it.keys.iter().any(|own| own == key) && times.contains(&Millis(it.stored)))
-        {
-            if found.len() < max
-                && matches!(message.state, MessageState::Waiting | MessageState::Due | MessageState::OpenTransaction)
-            {
-                let (state, _) = whereabouts(&broker.broker_name, message, cluster.now());
-                let record = cluster.admin.packed_message_by_id(&message.offset_id).await?;
-                found.push_waiting(record, topic, state, message.due.map(Millis))?;
+        let states = match cluster.admin.message_states(&broker, topic, key, None).await {
+            Ok(states) => states,
+            // Brokers other than metaq's do not know this request.
+            answer if is_unknown(&answer) => continue,
+            Err(_) => {
+                cut_at.push(broker.broker_name);
+                continue;
             }
+        };
+        let waiting = Vec::from_iter(states.messages.iter().filter(is_wanted));
+        let room = max.saturating_sub(found.len());
+        for message in waiting.iter().take(room) {
+            let (state, _) = whereabouts(&broker.broker_name, message, cluster.now());
+            let record = cluster.admin.packed_message_by_id(&message.offset_id).await?;
+            found.push_waiting(record, topic, state, message.due.map(Millis))?;
+        }
+        if states.is_waiting_cut || waiting.len() > room {
+            cut_at.push(broker.broker_name);
         }
     }
-    Ok(())
+    Ok(cut_at)
 }
 
 /// Looks up the newest record of a message that has not entered its topic yet.

@@ -10,8 +10,22 @@ use crate::proto::error_texts;
 use crate::proto::message::ids::parse_offset_message_id;
 use crate::proto::message::properties;
 use crate::proto::message::trace::Trace;
-use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, ViewMessageById};
+use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, QueryMessageResponse, ViewMessageById};
 use crate::proto::remoting::{Command, request, response};
+
+/// The most messages with one key that a broker returns.
+const FOUND_MAX: usize = 64;
+
+/// The reasons for which a [`Search`] may have missed messages.
+#[derive(Default)]
+pub(crate) struct Gaps {
+    /// The brokers that may have more messages than they have returned.
+    pub cut_at: Vec<String>,
+    /// What a broker that found nothing says about how far back it has searched, if it has older messages in object storage.
+    pub reach: Option<String>,
+    /// The time at which the index begins at a broker that found something, if it has older messages in object storage.
+    pub indexed_since: Option<Millis>,
+}
 
 /// A query of a broker's message index: by key, or by message id.
 #[derive(Clone, Copy)]
@@ -23,7 +37,7 @@ pub(crate) enum Search<'a> {
 impl Search<'_> {
     /// A search for `key` at any time, with the highest limit that brokers allow.
     pub(crate) fn all_with(key: &str) -> Search<'_> {
-        Search::Key { key, from: Millis(0), to: Millis(i64::MAX), limit: 64 }
+        Search::Key { key, from: Millis(0), to: Millis(i64::MAX), limit: FOUND_MAX }
     }
 
     /// Whether `message` really matches. The index stores only hashes, so a broker can return other messages too.
@@ -88,9 +102,9 @@ impl Admin {
         self.client.master_of(&self.packed_message_by_id(id).await?.queue).await
     }
 
-    /// A topic's messages with this key that were stored between `from` and `to`, oldest first. Each broker returns at
-    /// most `limit`, and never more than 64. Bodies beyond 256 MiB in total stay compressed; see
-    /// [`Received::unpacked`].
+    /// A topic's messages with this key that were stored between `from` and `to`, oldest first. Each broker returns its
+    /// newest ones: at most `limit`, never more than 64, and no more than fit 16 MiB as stored. For older ones, repeat the
+    /// call with an earlier `to`. Bodies beyond 256 MiB in total stay compressed; see [`Received::unpacked`].
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.
@@ -146,15 +160,13 @@ impl Admin {
     }
 
     /// Passes each message found to `take`, still compressed. Only one broker's response is in memory at a time.
-    ///
-    /// Returns how far back a broker has searched, if it found nothing and has older messages in object storage.
     pub(crate) async fn search<E: From<Error>>(
         &self,
         topic: &str,
         search: Search<'_>,
         mut take: impl FnMut(Received) -> Result<(), E>,
-    ) -> Result<Option<String>, E> {
-        let mut reach = None;
+    ) -> Result<Gaps, E> {
+        let mut gaps = Gaps::default();
         let (key, from, to, limit) = match search {
             Search::Key { key, from, to, limit } => (key, from, to, limit),
             Search::UniqueKey(id) => (id, Millis(0), Millis(i64::MAX), 32),
@@ -169,13 +181,21 @@ impl Admin {
         };
         let command = Command::request(request::QUERY_MESSAGE).with_ext(&header);
         for broker in self.brokers_of(topic).await? {
-            let mut found = match self.read(&broker, &command).await {
+            let answer = match self.read(&broker, &command).await {
                 Err(Error::Refused { code: response::QUERY_NOT_FOUND, remark, .. }) => {
-                    reach = error_texts::index_reach(&remark).map(str::to_owned).or(reach);
+                    gaps.reach = error_texts::index_reach(&remark).map(str::to_owned).or(gaps.reach);
                     continue;
                 }
-                answer => Received::all_in(&broker.broker_name, &answer?.body)?,
+                answer => answer?,
             };
+            let mut found = Received::all_in(&broker.broker_name, &answer.body)?;
+            let header = answer.ext_fields().ok().and_then(|ext| QueryMessageResponse::decode(&ext).ok());
+            let (is_cut, indexed_since) = header.map(|it| (it.is_cut, it.indexed_since)).unwrap_or_default();
+            // Apache's brokers do not say that they have reached the limit.
+            if is_cut == Some(true) || found.len() >= limit.min(FOUND_MAX) {
+                gaps.cut_at.push(broker.broker_name.clone());
+            }
+            gaps.indexed_since = gaps.indexed_since.max(indexed_since.map(Millis));
             found.sort_by_key(Received::order);
             for message in found {
                 if search.fits(&message) {
@@ -183,7 +203,7 @@ impl Admin {
                 }
             }
         }
-        Ok(reach)
+        Ok(gaps)
     }
 
     /// Makes one member of a group consume a message now, out of order and without changing offsets.

@@ -46,7 +46,7 @@ use crate::proto::remoting::Command;
 pub(crate) use controllers::Controllers;
 pub use lag::GroupLag;
 #[cfg(feature = "operations")]
-pub(crate) use messages::Search;
+pub(crate) use messages::{Gaps, Search};
 pub use offsets::ResetTo;
 pub(crate) use reports::{IN_FLIGHT, Wanted};
 pub(crate) use roster::KnownGroups;

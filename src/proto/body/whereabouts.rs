@@ -17,6 +17,8 @@ pub(crate) struct MessageStates {
     pub is_partial: bool,
     /// There are more messages or groups than one response has, or the index is behind.
     pub is_cut: bool,
+    /// Messages may be missing that wait in a delay level, in the timer or in a transaction.
+    pub is_waiting_cut: bool,
     /// The position that was asked for lies before the log, and no bucket has it.
     pub is_expired: bool,
     /// How far back the index goes, if older messages are in a bucket.

@@ -54,6 +54,12 @@ async fn every_kind_of_read_sees_the_whole_queue() {
     assert!(by_key.remark.as_ref().unwrap().contains("keys are indexed only in the local log"), "{by_key:?}");
     server.exits("message find Orders --key key0", 1, "keys are indexed only in the local log");
     assert_eq!(server.done("tail Orders --from begin --format {body}").lines().count(), COUNT);
+
+    // A search that finds a newer message also says that it has not seen the older ones.
+    server.done("send Orders newer --key key0");
+    let found = server.until("message find Orders --key key0", |ran| ran.code == Some(0));
+    assert!(found.err.contains("keys are indexed only in the local log"), "{found:?}");
+    server.exits("message explain Orders --key key0", 0, "keys are indexed only in the local log");
 }
 
 #[tokio::test]

@@ -39,11 +39,18 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
     let index = |index_last_update_timestamp, index_last_update_phyoffset| QueryMessageResponse {
         index_last_update_timestamp,
         index_last_update_phyoffset,
+        is_cut: None,
+        indexed_since: None,
     };
     match found {
         Ok(found) => {
-            let index = index(found.last_update_timestamp.0, found.last_update_offset.0 as i64);
-            Ok(Response::success().with_ext(&index).with_body(records))
+            let indexed_since = messages::indexed_since(&call.backend.log).filter(|since| query.begin < *since);
+            let header = QueryMessageResponse {
+                is_cut: found.is_cut.then_some(true),
+                indexed_since: indexed_since.map(|since| since.0),
+                ..index(found.last_update_timestamp.0, found.last_update_offset.0 as i64)
+            };
+            Ok(Response::success().with_ext(&header).with_body(records))
         }
         // Clients read both fields from this response too.
         Err(error @ BrokerError::NoMessageByKey) => {

@@ -9,7 +9,7 @@ mod waiting;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use self::records::{Identity, Record};
+use self::records::{Identity, Lookups, Record};
 use super::filtered::entries;
 use super::group_report::GroupReporter;
 use super::unreadable;
@@ -22,7 +22,6 @@ use crate::proto::body::whereabouts::{FoundMessage, MessageState, MessageStates}
 use crate::proto::message::system::{self, SCHEDULE_TOPIC, TIMER_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC, TRANS_HALF_TOPIC};
 use crate::proto::message::{BodyCrc, Parsed, parse};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::index::QUERY_RECORDS_MAX;
 use crate::store::{Boundary, Store};
 
 /// The internal topics that can hold a message before it reaches its own topic.
@@ -69,15 +68,19 @@ impl Finder<'_> {
         let reach = reach_of_keys(self.parts.log).map(|reach| reach.trim_start_matches("; ").to_owned());
         let mut states = MessageStates { reach, ..MessageStates::default() };
         self.add_groups(&mut states, may_see);
+        let mut lookups = Lookups::new(self.store());
         let mut identities = BTreeSet::new();
-        for topic in STAGING_TOPICS.into_iter().chain([self.topic]) {
-            let records = Record::by_key(self.store(), topic, key)?;
-            states.is_cut |= records.len() >= QUERY_RECORDS_MAX;
+        let mut add = |records: Vec<Record>| {
             identities.extend(records.iter().filter(|record| self.is_own(record)).map(Record::identity));
+        };
+        for topic in STAGING_TOPICS {
+            add(lookups.by_key(topic, key)?);
         }
-        identities.extend(Record::all_in(named).iter().filter(|record| self.is_own(record)).map(Record::identity));
+        states.is_waiting_cut = lookups.is_cut;
+        add(lookups.by_key(self.topic, key)?);
+        add(Record::all_in(named));
         for identity in &identities {
-            let mut records = self.records_of(identity, key)?;
+            let mut records = self.records_of(&mut lookups, identity, key)?;
             let is_new = |named: &Record| records.iter().all(|known| known.position != named.position);
             let mut named = Record::all_in(named);
             named.retain(|named| self.is_own(named) && named.identity() == *identity && is_new(named));
@@ -86,7 +89,8 @@ impl Finder<'_> {
             let found = self.found(&records, &states.groups, indexed)?;
             states.messages.extend(found);
         }
-        states.failures = self.failures(key, &states.groups)?;
+        states.failures = self.failures(&mut lookups, key, &states.groups)?;
+        states.is_cut |= lookups.is_cut;
         Ok(states)
     }
 
@@ -94,11 +98,16 @@ impl Finder<'_> {
         record.destination() == self.topic && record.position >= self.deleted_at
     }
 
-    fn records_of(&self, identity: &Identity, key: &str) -> Result<Vec<Record>, BrokerError> {
+    fn records_of(
+        &self,
+        lookups: &mut Lookups<'_>,
+        identity: &Identity,
+        key: &str,
+    ) -> Result<Vec<Record>, BrokerError> {
         let key = if let Identity::Unique(id) = identity { id } else { key };
         let mut records = Vec::new();
         for topic in STAGING_TOPICS.into_iter().chain([self.topic]).collect::<BTreeSet<_>>() {
-            records.extend(Record::by_key(self.store(), topic, key)?);
+            records.extend(lookups.by_key(topic, key)?);
         }
         records.retain(|record| self.is_own(record) && record.identity() == *identity);
         Ok(records)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Finder;
-use super::records::Record;
+use super::records::{Lookups, Record};
 use crate::actors::state::lite;
 use crate::broker::lite::LiteGroup;
 use crate::broker::pop::Book;
@@ -146,15 +146,18 @@ impl Finder<'_> {
     }
 
     /// The retries and dead letters with this key, oldest first in each group.
-    pub(super) fn failures(&self, key: &str, groups: &BTreeSet<String>) -> Result<Vec<FailedMessage>, BrokerError> {
-        let waiting =
-            [Record::by_key(self.store(), SCHEDULE_TOPIC, key)?, Record::by_key(self.store(), TIMER_TOPIC, key)?];
+    pub(super) fn failures(
+        &self,
+        lookups: &mut Lookups<'_>,
+        key: &str,
+        groups: &BTreeSet<String>,
+    ) -> Result<Vec<FailedMessage>, BrokerError> {
+        let waiting = [lookups.by_key(SCHEDULE_TOPIC, key)?, lookups.by_key(TIMER_TOPIC, key)?];
         let mut failures = Vec::new();
         for group in groups {
             let received = received_topics(self.parts.tables, group, self.topic).into_iter().map(|(_, topic)| topic);
             let topics = Vec::from_iter(received.chain([names::retry_topic(group), names::dlq_topic(group)]));
-            let stored =
-                topics.iter().map(|topic| Record::by_key(self.store(), topic, key)).collect::<Result<Vec<_>, _>>()?;
+            let stored = topics.iter().map(|topic| lookups.by_key(topic, key)).collect::<Result<Vec<_>, _>>()?;
             let mut copies = Vec::from_iter(stored.iter().chain(&waiting).flatten().filter(|copy| {
                 let is_of_topic = copy.property(properties::RETRY_TOPIC) == Some(self.topic);
                 is_of_topic

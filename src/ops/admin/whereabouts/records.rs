@@ -12,6 +12,28 @@ use crate::proto::message::{BodyCrc, ids, lite, properties, record, system};
 use crate::store::Store;
 use crate::store::index::{KeyQuery, QUERY_RECORDS_MAX};
 
+/// Looks up records in the key index, and remembers whether any lookup was cut.
+pub(super) struct Lookups<'a> {
+    store: &'a Store,
+    pub is_cut: bool,
+}
+
+impl Lookups<'_> {
+    pub(super) fn new(store: &Store) -> Lookups<'_> {
+        Lookups { store, is_cut: false }
+    }
+
+    /// Returns the newest records that the key index has for `key`, sorted oldest first.
+    pub(super) fn by_key(&mut self, topic: &str, key: &str) -> Result<Vec<Record>, BrokerError> {
+        let query = KeyQuery { topic, key, max: QUERY_RECORDS_MAX, begin: Millis(0), end: Millis(i64::MAX) };
+        let mut bytes = Vec::new();
+        self.is_cut |= self.store.query_by_key(&query, &mut bytes).map_err(unreadable)?.is_cut;
+        let mut records = Record::all_in(&bytes);
+        records.sort_by_key(|record| record.position);
+        Ok(records)
+    }
+}
+
 pub(super) struct Record {
     pub topic: String,
     pub queue_id: i32,
@@ -60,16 +82,6 @@ impl Record {
         let mut bytes = Vec::new();
         store.record_at(position, &mut bytes).ok()?;
         Record::all_in(&bytes).pop()
-    }
-
-    /// Returns the newest records that the key index has for `key`, sorted oldest first.
-    pub(super) fn by_key(store: &Store, topic: &str, key: &str) -> Result<Vec<Record>, BrokerError> {
-        let query = KeyQuery { topic, key, max: QUERY_RECORDS_MAX, begin: Millis(0), end: Millis(i64::MAX) };
-        let mut bytes = Vec::new();
-        store.query_by_key(&query, &mut bytes).map_err(unreadable)?;
-        let mut records = Record::all_in(&bytes);
-        records.sort_by_key(|record| record.position);
-        Ok(records)
     }
 
     pub(super) fn property(&self, name: &str) -> Option<&str> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Finder;
-use super::records::{Identity, Record};
+use super::records::{Identity, Lookups, Record};
 use crate::actors::broker::delayed;
 use crate::broker::BrokerError;
 use crate::broker::timer::record::{ROLL_WINDOW_SEC, TIMER_QUEUE};
@@ -100,7 +100,8 @@ impl Finder<'_> {
     fn if_waiting(&self, record: &Record) -> Result<Option<FoundMessage>, BrokerError> {
         let others = match (record.timer_due(), record.identity()) {
             (Some(due), _) if due <= self.parts.node.wall() => return Ok(None),
-            (Some(_), Identity::Unique(id)) => Record::by_key(self.store(), TIMER_TOPIC, &id)?,
+            // Only later records matter, and a cut lookup has the newest.
+            (Some(_), Identity::Unique(id)) => Lookups::new(self.store()).by_key(TIMER_TOPIC, &id)?,
             _ => Vec::new(),
         };
         let others = Vec::from_iter(others.into_iter().filter(|other| self.is_own(other)));

@@ -102,6 +102,10 @@ ext_fields! {
         /// When the key index was last updated, in ms.
         index_last_update_timestamp: i64 = "indexLastUpdateTimestamp",
         index_last_update_phyoffset: i64 = "indexLastUpdatePhyoffset",
+        /// Present if the broker may have more messages than it has returned. metaq only.
+        is_cut: Option<bool> = "isCut",
+        /// The store time at which the index begins, if the query reaches back to messages in a bucket. metaq only.
+        indexed_since: Option<i64> = "indexedSince",
     }
 }
 
