@@ -405,7 +405,7 @@ async fn what_waits_is_decided_and_delivered_after_a_promotion() {
 /// The old master comes back as a slave of the one that took its place.
 #[tokio::test]
 async fn an_old_master_comes_back_as_a_slave() {
-    let (cluster, master, slave) = master_and_slave("").await;
+    let (cluster, master, slave) = master_and_slave(ASYNC).await;
     let at_master = master.client().await;
     for n in 0..10 {
         at_master.send("Orders", &n.to_string(), &[]).await;
