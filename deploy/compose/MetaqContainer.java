@@ -14,6 +14,7 @@ public class MetaqContainer extends GenericContainer<MetaqContainer> {
     public MetaqContainer(String image) {
         super(image);
         withCommand("up", "--temporary", "--broker=0.0.0.0:" + BROKER, "--outside-port=" + OUTSIDE_NAMESERVER);
+        withEnv("METAQ_SET_authenticationEnabled", "false");
         withExposedPorts(OUTSIDE_NAMESERVER, BROKER, GRPC);
         // The default strategy needs a shell in the image.
         waitingFor(Wait.forLogMessage(READY_LINE, 1));

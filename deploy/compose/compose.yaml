@@ -13,8 +13,9 @@ services:
       - --outside-address=127.0.0.1:10911
       - --http=0.0.0.0:8082
       - --http-allow-changes
-      - --http-check-host
     environment:
+      # The ports are published on loopback only. Other containers of this network may do everything.
+      METAQ_SET_authenticationEnabled: "false"
       # A new volume takes 64 MiB instead of 1 GiB.
       METAQ_SET_newSegmentSizeMax: 67108864
     ports:

@@ -4,6 +4,8 @@ name: metaq-three
 x-node: &node
   image: ${METAQ_IMAGE:-metaq:0.8.0}
   environment:
+    # The ports are published on loopback only. Other containers of this network may do everything.
+    METAQ_SET_authenticationEnabled: "false"
     # A new volume takes 64 MiB instead of 1 GiB.
     METAQ_SET_newSegmentSizeMax: 67108864
     # For commands in the containers.
@@ -34,7 +36,6 @@ services:
       - --peers=metaq-1:9876;metaq-2:9876;metaq-3:9876
       - --http=0.0.0.0:8082
       - --http-allow-changes
-      - --http-check-host
     ports:
       - 127.0.0.1:9876:9877
       - 127.0.0.1:10911:10911
@@ -54,7 +55,6 @@ services:
       - --peers=metaq-1:9876;metaq-2:9876;metaq-3:9876
       - --http=0.0.0.0:8082
       - --http-allow-changes
-      - --http-check-host
     ports:
       - 127.0.0.1:9886:9877
       - 127.0.0.1:10921:10911
@@ -74,7 +74,6 @@ services:
       - --peers=metaq-1:9876;metaq-2:9876;metaq-3:9876
       - --http=0.0.0.0:8082
       - --http-allow-changes
-      - --http-check-host
     ports:
       - 127.0.0.1:9896:9877
       - 127.0.0.1:10931:10911

@@ -332,15 +332,15 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_UNROUTED_BROKERS
         | GET_CONTROLLERS
         | GET_STANDBY
-        | GET_ALL_TOPIC_LIST_FROM_NAMESERVER
-        | GET_TOPICS_BY_CLUSTER
         | GET_SYSTEM_TOPIC_LIST_FROM_NS
-        | GET_UNIT_TOPIC_LIST
-        | GET_HAS_UNIT_SUB_TOPIC_LIST
-        | GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST
         | GET_KV_CONFIG
         | GET_KVLIST_BY_NAMESPACE
         | GET_NAMESRV_CONFIG => Needs::new(),
+        GET_ALL_TOPIC_LIST_FROM_NAMESERVER
+        | GET_TOPICS_BY_CLUSTER
+        | GET_UNIT_TOPIC_LIST
+        | GET_HAS_UNIT_SUB_TOPIC_LIST
+        | GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST => one(Need::every(Kind::Topic, Actions::LIST)),
         DELETE_TOPIC_IN_NAMESRV => named!(DeleteTopicInNamesrv: topic(topic, delete)),
         PUT_KV_CONFIG | DELETE_KV_CONFIG => match (ext.str("namespace"), ext.str("key")) {
             (Some(namespace), Some(topic)) if namespace == system::ORDER_TOPIC_CONFIG => {

@@ -73,9 +73,10 @@ enum Command {
     /// Start a NameServer and a broker in one process
     ///
     /// Alone, it serves development and tests. Three with the same --peers are a
-    /// cluster that survives the loss of any one. On each of three machines:
+    /// cluster that survives the loss of any one. This makes their secrets, and
+    /// prints the line for each of three machines:
     ///
-    ///   metaq up --broker 0.0.0.0:10911 --peers 'a:9876;b:9876;c:9876'
+    ///   metaq secure init --hosts a,b,c secure
     #[command(verbatim_doc_comment)]
     Up {
         #[command(flatten)]
@@ -110,6 +111,10 @@ enum Command {
         outside: OutsidePortArgs,
         #[command(flatten)]
         peers: PeersArgs,
+        /// Require TLS, and credentials for changes, with the files that `metaq secure` made for this host. The data
+        /// directory remembers the folder
+        #[arg(long, value_name = "DIR")]
+        secure_dir: Option<std::path::PathBuf>,
         #[command(flatten)]
         http: HttpArgs,
     },
@@ -193,9 +198,9 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             addresses.add_to(&mut args.set);
             up(args, MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http })
         }
-        Command::Nameserver { mut args, outside, peers, http } => {
+        Command::Nameserver { mut args, outside, peers, secure_dir, http } => {
             outside.add_to(&mut args.set);
-            serve::nameserver(args, &peers, http)
+            serve::nameserver(args, &peers, secure_dir.as_deref(), http)
         }
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => broker::run(command),
         Command::Broker { mut args, failover, enable_proxy, secure_dir, addresses, grpc, http } => {

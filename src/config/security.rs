@@ -19,6 +19,7 @@ settings! {
     SecurityConfig;
 
     /// Which connections the ports accept: `disabled` plain text, `permissive` both, `enforcing` TLS. Also `tlsMode`.
+    /// If client certificates are required, the default is `enforcing`.
     #[serde(rename = "tls.server.mode")]
     server_mode: String = "permissive".to_owned();
     /// PEM file with the server's certificate, then its chain. Without one, the server creates a self-signed certificate.
@@ -78,9 +79,11 @@ settings! {
     #[non_exhaustive]
     AccessConfig;
 
-    /// Serve only requests that a known user has signed.
+    /// Serve only requests that a known user has signed. A server without users listens beyond loopback only if `false` is
+    /// written. A NameServer takes that value too.
     authentication_enabled: bool = false;
-    /// Check each request against the user's policy. Needs `authenticationEnabled`.
+    /// Check each request against the user's policy. Needs `authenticationEnabled`, and is on with it unless `false` is
+    /// written.
     authorization_enabled: bool = false;
     /// A super user to create: `{"username":"NAME","password":"SECRET"}`. It is created once, and again only if the broker
     /// has no enabled super user.

@@ -81,10 +81,16 @@ pub trait Disk: Send + Sync + 'static {
     /// Creates a directory and its missing parents.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
 
-    /// Like [`Disk::create_dir_all`], but denies other users access, also if the directory exists. The default is for a
-    /// disk with one user.
+    /// Denies other users access to a directory. Its group keeps its access, unless the directory is empty and was open to
+    /// all. Fails for a directory that other users share, such as `/tmp`. The default is for a disk with one user.
+    fn close_dir(&self, _path: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// [`Disk::create_dir_all`], and then [`Disk::close_dir`].
     fn create_private_dir(&self, path: &Path) -> io::Result<()> {
-        self.create_dir_all(path)
+        self.create_dir_all(path)?;
+        self.close_dir(path)
     }
 
     /// Entries of a directory, sorted by name; names that are not UTF-8 are left out.

@@ -17,6 +17,10 @@ pub(super) struct Peer {
 }
 
 impl Peer {
+    pub(super) fn is_over_loopback(self) -> bool {
+        self.local.ip().to_canonical().is_loopback()
+    }
+
     /// Whether the request was made on this machine. One that a reverse proxy passes on was not.
     pub(super) fn is_local(self, headers: &HeaderMap) -> bool {
         let is_forwarded = ["forwarded", "x-forwarded-for", "x-real-ip"].iter().any(|name| headers.contains_key(*name));

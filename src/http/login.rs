@@ -36,9 +36,13 @@ pub(crate) enum Protection {
     On {
         has_exceptions: bool,
     },
-    /// This process has no broker, so it asks one whether a login is required. The client options are set if they
-    /// differ from the process's own TLS settings.
-    Unknown(Option<Box<ClientOptions>>),
+    /// This process has no broker, so it asks one whether a login is required.
+    Unknown {
+        /// Set if they differ from the process's own TLS settings.
+        options: Option<Box<ClientOptions>>,
+        /// Whether the port may serve a cluster without users to other machines.
+        may_be_open: bool,
+    },
 }
 
 impl Protection {
@@ -57,7 +61,7 @@ impl Protection {
 
     pub(super) fn client(&self) -> Option<ClientOptions> {
         match self {
-            Protection::Unknown(options) => options.as_deref().cloned(),
+            Protection::Unknown { options, .. } => options.as_deref().cloned(),
             Protection::Off | Protection::On { .. } => None,
         }
     }
@@ -106,14 +110,27 @@ pub(super) async fn is_required(site: &Site) -> bool {
     match (&site.logins.protection, known) {
         (Protection::Off, _) => false,
         (Protection::On { .. }, _) => true,
-        (Protection::Unknown(_), Some((verdict, at))) if now < at + VERDICT_LIFETIME => verdict,
-        (Protection::Unknown(_), _) => {
-            match is_accepted(site, ClientOptions { credentials: None, ..site.client.clone() }).await {
-                Ok(accepted) => lock(&site.logins.needs_login).insert((!accepted, now)).0,
-                Err(_) => known.is_some_and(|(verdict, _)| verdict),
-            }
-        }
+        (Protection::Unknown { .. }, Some((verdict, at))) if now < at + VERDICT_LIFETIME => verdict,
+        (Protection::Unknown { .. }, _) => match serves_anybody(site).await {
+            Ok(accepted) => lock(&site.logins.needs_login).insert((!accepted, now)).0,
+            Err(_) => known.is_some_and(|(verdict, _)| verdict),
+        },
     }
+}
+
+/// Asks whether the brokers serve a request without credentials.
+pub(super) async fn serves_anybody(site: &Site) -> anyhow::Result<bool> {
+    is_accepted(site, ClientOptions { credentials: None, ..site.client.clone() }).await
+}
+
+/// Refuses to serve a cluster without users to other machines, unless the port was told to. A broker has decided that at
+/// its start.
+pub(super) async fn refuse_open_cluster(site: &Site) -> Result<(), Problem> {
+    if matches!(site.logins.protection, Protection::Unknown { may_be_open: false, .. }) && !is_required(site).await {
+        return Err(Problem::forbidden("no broker has asked for a login, so only this machine is served")
+            .hint("on a trusted network, start this server with METAQ_SET_authenticationEnabled=false"));
+    }
+    Ok(())
 }
 
 /// The verified credentials of a request: from HTTP Basic authentication, or from its session.

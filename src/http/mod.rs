@@ -52,12 +52,16 @@ pub(crate) struct HttpArgs {
     /// Without access control, accept changes from other machines too
     #[arg(long, help_heading = HEADING)]
     http_allow_changes: bool,
-    /// A host name, besides `localhost`, that requests may use, such as a reverse proxy's; repeatable
+    /// A host name, besides `localhost` and the server's own, that requests may use, such as a reverse proxy's; repeatable
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     http_host: Vec<String>,
-    /// Refuse other host names for the console and the API at every address, as over loopback; for containers
-    #[arg(long, help_heading = HEADING)]
-    http_check_host: bool,
+}
+
+impl HttpArgs {
+    /// The address that `--http` names.
+    pub(crate) fn address(&self) -> Result<Option<SocketAddr>> {
+        self.http.as_deref().filter(|address| *address != "off").map(resolve).transpose()
+    }
 }
 
 /// The settings that the HTTP port takes from the broker, NameServer or console that it belongs to.
@@ -187,6 +191,12 @@ impl Http {
         }
     }
 
+    /// Whether a broker serves a request without a login.
+    pub(crate) async fn is_cluster_open(&self) -> bool {
+        let Some((_, site)) = &self.running else { return false };
+        login::serves_anybody(site).await.unwrap_or(false)
+    }
+
     /// Attaches the started NameServer and brokers, so that the API and the probes use them from now on.
     pub(crate) fn serve(&self, nameservers: String, own: Option<&NameServerHandle>, brokers: Vec<Watched>) {
         if let Some((_, site)) = &self.running {
@@ -214,7 +224,7 @@ impl Http {
 async fn open(
     env: Env,
     runtime: Handle,
-    args: HttpArgs,
+    mut args: HttpArgs,
     Host { security, folder, mut names, protection, .. }: Host,
     ports: Vec<(Purpose, SocketAddr)>,
     note: fn(&str),
@@ -232,6 +242,8 @@ async fn open(
             Err(error) => return Err(error).with_context(|| format!("cannot listen on {address}")),
         }
     }
+    // No foreign site controls the names of the server itself.
+    args.http_host.extend(names.iter().cloned().chain([env.net.own_name()]).filter(|name| !name.is_empty()));
     let security = with_tls_file(&env, &security)?;
     let place = security::Site { folder: &folder, names, member_cas: "" };
     let Security { entrance, env: member, .. } = Security::open(&env, &security, place).await?;

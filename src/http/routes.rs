@@ -26,7 +26,7 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
     let path = request.uri().path();
     let query = request.uri().query();
     let only_reads = only_reads(&request);
-    if let Err(problem) = admit(site, peer, &request).await {
+    if let Err(problem) = admit(site, peer, &request) {
         return match (purpose, path) {
             (Purpose::Exporter { .. }, "/healthz") if only_reads => Ok(status_only(probes::liveness(site).await)),
             (Purpose::Exporter { .. }, "/readyz") if only_reads => {
@@ -50,6 +50,9 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
     }
     let is_console = purpose == Purpose::Console;
     if is_console && path.starts_with(api::PREFIX) {
+        if !peer.is_over_loopback() {
+            login::refuse_open_cluster(site).await?;
+        }
         return api::respond(site, peer, request).await;
     }
     if !only_reads {
@@ -75,22 +78,16 @@ fn only_reads(request: &Request<Incoming>) -> bool {
 }
 
 /// Checks TLS and the host name.
-async fn admit(site: &Site, peer: Peer, request: &Request<Incoming>) -> Result<(), Problem> {
+fn admit(site: &Site, peer: Peer, request: &Request<Incoming>) -> Result<(), Problem> {
     if !peer.meets_tls_mode {
         return Err(Problem::forbidden("TLS is enforced").hint("`metricsPlainText=true` serves /metrics without it"));
     }
-    let Err(unknown_host) = guard::check_host(request.headers(), &site.args.http_host) else { return Ok(()) };
+    // Balancers and Prometheus reach the probes by names that the server does not know.
     let is_probe = ["/metrics", "/healthz", "/readyz", "/masterz"].contains(&request.uri().path());
-    // Debian resolves a machine's own name to a loopback address.
-    if is_probe && guard::check_host(request.headers(), &[site.env.net.own_name()]).is_ok() {
+    if is_probe && !peer.is_over_loopback() {
         return Ok(());
     }
-    let is_browsers_change = !only_reads(request) && request.headers().contains_key("origin");
-    // A login protects by itself: a browser sends its cookie only to the name that has set it.
-    let needs_known_host = peer.local.ip().to_canonical().is_loopback()
-        || site.args.http_check_host && !is_probe
-        || is_browsers_change && !login::is_required(site).await;
-    if needs_known_host { Err(unknown_host) } else { Ok(()) }
+    guard::check_host(request.headers(), &site.args.http_host)
 }
 
 /// Drops the reason of a failed check, which can name brokers and paths.

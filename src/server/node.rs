@@ -1,7 +1,7 @@
 //! Starts the NameServer of a node that also runs brokers, as `metaq up` does.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +50,8 @@ impl StoresOpening {
     }
 }
 
-/// Starts the NameServer in `data`. `brokers` are the node's brokers, which start later and share its security settings.
+/// Starts the NameServer in `data`. It listens on `address`, and on that port at the addresses `also_at`. `brokers` are the
+/// node's brokers, which start later and share its security settings.
 ///
 /// # Errors
 /// As [`NameServerHandle::start_with_controller`], or if the folder is a standby's, or its recovery was interrupted.
@@ -59,6 +60,7 @@ pub async fn start_nameserver(
     settings: NameServerSettings,
     controller: &ControllerConfig,
     address: SocketAddr,
+    also_at: BTreeSet<IpAddr>,
     data: &Path,
     brokers: &[BrokerSettings],
 ) -> Result<(NameServerHandle, StoresOpening)> {
@@ -88,7 +90,7 @@ pub async fn start_nameserver(
         let kept = former.iter().filter(|(name, group)| group.retired && !founders.contains(*name));
         retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
     }
-    let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, ..Beside::default() };
+    let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, also_at, ..Beside::default() };
     let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

@@ -194,6 +194,13 @@ pub(super) async fn open_catalog(
             let _ = env.disk.sync_dir(parent).await;
         }
     }
+    if !settings.extra.tiered_store_read_only
+        && let BucketUrl::Folder(folder) = &url
+        && let Err(error) = env.disk.close_dir(folder)
+        && error.kind() != std::io::ErrorKind::NotFound
+    {
+        crate::store::private_folders::warn_open(folder, &error);
+    }
     // A queue that is only in the bucket may have lost its length with `queueTable`.
     let deletions = store.deletions().await;
     let mut lengths = ExpiredQueues::default();

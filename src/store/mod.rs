@@ -45,6 +45,7 @@ mod query;
 mod queue_table;
 mod queues;
 pub(crate) mod private_file;
+pub(crate) mod private_folders;
 mod read;
 mod records;
 pub mod recovery;

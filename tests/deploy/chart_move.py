@@ -35,7 +35,7 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         """With the lines of docs/reference/older-releases.md."""
         before = identities()
         old_pods = cluster.nodes()
-        values = f"--set=outside.type=NodePort,outside.host={PUBLIC_ADDRESS}"
+        values = f"--set=secure.enabled=false,outside.type=NodePort,outside.host={PUBLIC_ADDRESS}"
         api.kubectl("delete", "statefulset", "metaq", "--cascade=orphan")
         api.helm("install", "metaq", CHART, values, "--take-ownership")
         cluster.await_update()

@@ -10,6 +10,7 @@ from .kubernetes import manifest
 from .kubernetes.control_plane import CHART, HELM, OLD_HELM, ControlPlane, released_chart
 
 ALL = f"--values={INPUTS / 'all-values.yaml'}"
+OPEN = "--set=secure.enabled=false"
 GOOD = [
     [],
     ["--set=secure.enabled=true,outside.host=mq.example.com"],
@@ -66,26 +67,28 @@ def dry_run(api: ControlPlane, objects: str) -> None:
 
 
 def accept(api: ControlPlane, helm: str) -> None:
-    for values in GOOD:
+    for chosen in GOOD:
+        values = chosen if ALL in chosen else [OPEN, *chosen]
         api.helm("lint", "--strict", CHART, *values, package=helm)
         dry_run(api, api.helm("template", "metaq", CHART, *values, package=helm))
 
 
 def refuse(api: ControlPlane) -> None:
     for values, name in BAD.items():
-        refused(name, api.helm, "template", "metaq", CHART, f"--set={values}")
-    refused("release's name", api.helm, "template", "my.metaq", CHART)
+        refused(name, api.helm, "template", "metaq", CHART, OPEN, f"--set={values}")
+    refused("choose --set secure.enabled", api.helm, "template", "metaq", CHART)
+    refused("release's name", api.helm, "template", "my.metaq", CHART, OPEN)
     refused("restore is only for", api.helm, "template", "metaq", CHART, ALL, "--set=restore=true", "--is-upgrade")
 
 
 def enforce_policy(api: ControlPlane) -> None:
-    as_root = api.helm("template", "metaq", CHART).replace("runAsUser: 10911", "runAsUser: 0")
+    as_root = api.helm("template", "metaq", CHART, OPEN).replace("runAsUser: 10911", "runAsUser: 0")
     refused("restricted", lambda: dry_run(api, as_root))
 
 
 def render(api: ControlPlane, binary: Path) -> None:
     image = "metaq:" + run([str(binary), "--version"]).split()[1]
-    expect(f"the default image is {image}", f'"{image}"' in api.helm("template", "metaq", CHART), True)
+    expect(f"the default image is {image}", f'"{image}"' in api.helm("template", "metaq", CHART, OPEN), True)
     rendered = api.helm("template", "metaq", CHART, ALL)
     for setting in ("mappedFileSizeCommitLog=1073741824", "autoCreateTopicEnable=false", "messageDelayLevel=1s 5s"):
         expect(f"the nodes get {setting}", f'"--set={setting}"' in rendered, True)
@@ -143,9 +146,9 @@ def expect_strategy(api: ControlPlane, release: str, strategy: str) -> None:
 def switch_strategy(api: ControlPlane, helm: str) -> None:
     """The API server fills in fields of `rollingUpdate`, and refuses them beside `OnDelete`."""
     release = "switched-old" if helm == OLD_HELM else "switched-new"
-    api.helm("install", release, CHART, package=helm)
+    api.helm("install", release, CHART, OPEN, package=helm)
     for strategy in ("OnDelete", "RollingUpdate"):
-        api.helm("upgrade", release, CHART, f"--set=updateStrategy={strategy}", package=helm)
+        api.helm("upgrade", release, CHART, OPEN, f"--set=updateStrategy={strategy}", package=helm)
         expect_strategy(api, release, strategy)
     for revision, strategy in (("2", "OnDelete"), ("1", "RollingUpdate")):
         api.helm("rollback", release, revision, "--no-hooks", package=helm)
@@ -157,7 +160,7 @@ def hold_pods(api: ControlPlane, directory: Path, commit: str) -> None:
     release = f"held-{commit}"
     api.helm("install", release, released_chart(directory, commit))
     for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", []), ("OnDelete", [])):
-        api.helm("upgrade", release, CHART, f"--set=updateStrategy={strategy}", *flags)
+        api.helm("upgrade", release, CHART, OPEN, f"--set=updateStrategy={strategy}", *flags)
         expect_strategy(api, release, strategy)
 
 
@@ -165,7 +168,7 @@ def hold_upgraded_pods(api: ControlPlane, directory: Path) -> None:
     """After one upgrade to this chart, the flag is not needed."""
     api.helm("install", "upgraded", released_chart(directory))
     for strategy in ("RollingUpdate", "OnDelete"):
-        api.helm("upgrade", "upgraded", CHART, f"--set=updateStrategy={strategy}")
+        api.helm("upgrade", "upgraded", CHART, OPEN, f"--set=updateStrategy={strategy}")
         expect_strategy(api, "upgraded", strategy)
 
 

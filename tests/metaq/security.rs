@@ -1,6 +1,7 @@
 //! TLS, the PROXY protocol, users and rights, over real TCP. Names with SEC are cases of field faults.
 
 mod addresses;
+mod closed;
 mod command_line;
 mod daily_work;
 mod dead_letters;

@@ -29,8 +29,8 @@ resources:
 jobResources: {}
 
 secure:
-  # Require TLS and users.
-  enabled: false
+  # It has no default. true: require TLS and users. false: every pod of the cluster may read, send and delete.
+  # enabled: true
   # Your Secret with ca.pem, cert.pem, key.pem, inner.json, admin.secret, and USER.secret for each user of `definition`.
   # Empty: the chart makes the Secret RELEASE-secure.
   secretName: ""

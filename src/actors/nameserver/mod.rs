@@ -10,7 +10,7 @@ mod ports;
 mod service;
 mod shedder;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
@@ -65,6 +65,8 @@ pub(crate) struct Beside {
     pub observer: Option<Observer>,
     /// In a standby's process, the NameServer tells only this, and refuses all other requests.
     pub standby: Option<StandbySource>,
+    /// Further addresses at which the main port listens.
+    pub also_at: BTreeSet<IpAddr>,
 }
 
 /// Gives a standby's present status.
@@ -145,7 +147,7 @@ impl NameServerHandle {
         config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
-        Beside { founding, observer, standby }: Beside,
+        Beside { founding, observer, standby, also_at }: Beside,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
@@ -155,7 +157,7 @@ impl NameServerHandle {
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
-        let ports = Ports::bind(env, address, config.outside_port).await?;
+        let ports = Ports::bind(env, address, &also_at, config.outside_port).await?;
         // GET_NAMESRV_CONFIG reports the address in use.
         let bound = ports.inside.local_addr()?;
         let settings =

@@ -1,13 +1,17 @@
 //! A NameServer's listeners: its main port, and an optional one for clients outside the container network.
 
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use futures::FutureExt;
+use futures::future::select;
 
 use super::service::NameServerService;
-use crate::env::{Env, Listener};
+use crate::env::{BoxFuture, Env, Listener, Stream};
 use crate::net::{ListenerHandle, ListenerOptions};
 
 /// How long a shutdown waits for the connections of a port to write their last responses.
@@ -19,9 +23,19 @@ pub(super) struct Ports<L> {
 }
 
 impl Ports<Box<dyn Listener>> {
-    /// Binds the main port and, unless `outside_port` is 0, the port for external clients.
-    pub(super) async fn bind(env: &Env, address: SocketAddr, outside_port: u16) -> Result<Self> {
-        let inside = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
+    /// Binds the main port, also at the addresses `also_at`, and the port for external clients unless that is 0.
+    pub(super) async fn bind(
+        env: &Env,
+        address: SocketAddr,
+        also_at: &BTreeSet<IpAddr>,
+        outside_port: u16,
+    ) -> Result<Self> {
+        let listen = |at| env.net.listen(at).map(move |bound| bound.with_context(|| format!("cannot listen on {at}")));
+        let mut inside = listen(address).await?;
+        for ip in also_at {
+            let further = listen(SocketAddr::new(*ip, inside.local_addr()?.port())).await?;
+            inside = Box::new(Both(inside, further));
+        }
         let mut outside = None;
         if outside_port != 0 {
             let at = SocketAddr::new(address.ip(), outside_port);
@@ -47,5 +61,18 @@ impl Ports<ListenerHandle> {
         for listener in self.outside.iter().chain([&self.inside]) {
             listener.drain(DRAIN_LIMIT).await;
         }
+    }
+}
+
+/// One port at two addresses. The first is its own.
+struct Both(Box<dyn Listener>, Box<dyn Listener>);
+
+impl Listener for Both {
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.0.local_addr()
+    }
+
+    fn accept(&mut self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
+        Box::pin(select(self.1.accept(), self.0.accept()).map(|either| either.factor_first().0))
     }
 }

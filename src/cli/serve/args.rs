@@ -1,4 +1,4 @@
-//! The argument structs of `metaq up`, `nameserver` and `broker`. They are released API, so they cannot get new fields.
+//! The argument structs of `metaq up`, `nameserver` and `broker`.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ pub struct UpArgs {
     /// Data directory; created if missing and kept across restarts
     #[arg(long, value_name = "DIR", default_value = "./metaq-data")]
     pub data: PathBuf,
-    /// NameServer listen address (default: 127.0.0.1:9876 if the broker is on loopback, otherwise 0.0.0.0:9876)
+    /// NameServer listen address (default: port 9876 at the broker's address, and on loopback)
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:9876", hide_default_value = true)]
     pub nameserver: String,
     /// Broker listen address, whose host is also advertised to clients. The VIP channel of old clients uses this port -
@@ -26,6 +26,9 @@ pub struct UpArgs {
     /// Set a broker.conf or namesrv.conf key; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+    /// Print the first broker's settings, and exit with an error if a start would refuse them
+    #[arg(short = 'p', long)]
+    pub print: bool,
 }
 
 /// Arguments of `metaq nameserver`.
@@ -43,7 +46,7 @@ pub struct NameserverArgs {
     /// Set a namesrv.conf key; repeatable, overrides the file
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
-    /// Print all settings with their values and exit
+    /// Print all settings with their values, and exit with an error if a start would refuse them
     #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
 }
@@ -73,7 +76,7 @@ pub struct BrokerArgs {
     /// Set a broker.conf key; repeatable, overrides the file
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
-    /// Print all settings with their values and exit
+    /// Print all settings with their values, and exit with an error if a start would refuse them
     #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
 }

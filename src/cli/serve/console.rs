@@ -6,8 +6,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
+use super::closed;
 use super::supervision::stop_needed;
 use crate::admin::Failure;
+use crate::cli::support::environment;
 use crate::cli::support::login::{Login, LoginArgs};
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::security::SecurityConfig;
@@ -47,12 +49,20 @@ pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) ->
         server_cert_path: http_cert.unwrap_or_default(),
         ..SecurityConfig::default()
     };
-    let protection = Protection::Unknown(Some(Box::new(login.client_options()?)));
+    let may_be_open = environment::of_broker()?.says_open();
+    let needs_users = http.address()?.filter(|port| !may_be_open && !closed::is_loopback(*port));
+    let protection = Protection::Unknown { options: Some(Box::new(login.client_options()?)), may_be_open };
     let host = Host { security, folder: PathBuf::new(), names: Vec::new(), protection, exporter: None };
     super::run(async move {
         let stop = stop_needed();
         let http = Http::start(&real::env(), http, false, host, write_talk).await?;
         http.serve(login.nameservers().to_owned(), None, Vec::new());
+        // If no broker responds now, the port refuses each request for as long as none asks for a login.
+        if let Some(port) = needs_users
+            && http.is_cluster_open().await
+        {
+            return Err(closed::refusal_of_console(port).into());
+        }
         for line in &http.lines {
             say!("{line}");
         }

@@ -3,6 +3,7 @@
 pub mod addresses;
 pub mod apply;
 pub mod args;
+mod closed;
 pub mod console;
 mod enforced;
 mod failure;
@@ -22,16 +23,18 @@ pub mod up;
 
 use std::future::Future;
 use std::io;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use futures::future::{Either, LocalBoxFuture, select, select_all};
 
 use self::args::{BrokerArgs, NameserverArgs};
+use self::closed::Server;
 use self::failure::BrokerFailure;
 use self::grpc::GrpcArgs;
 use self::own_name::Waited;
@@ -65,6 +68,28 @@ fn store_of(config: &BrokerConfig) -> (PathBuf, bool) {
     (root, is_new)
 }
 
+/// Makes a new data folder private while it is still empty. Opening the store reports what fails here.
+fn create_store_folder(env: &Env, folder: &Path) {
+    let _ = env.disk.create_private_dir(folder);
+}
+
+/// [`closed::refuse_beyond_loopback`] for a process with these settings, and with its broker at `address`.
+fn refuse_open_ports(
+    settings: &BrokerSettings,
+    address: SocketAddr,
+    other_ports: impl IntoIterator<Item = SocketAddr>,
+    http: &HttpArgs,
+    server: Server<'_>,
+) -> Result<()> {
+    settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
+    if settings.access.is_on() || settings.is_told_open.0 {
+        return Ok(());
+    }
+    let exporter = Host::of_broker(settings, address)?.exporter.map(|(address, _)| address);
+    let ports = [address].into_iter().chain(other_ports).chain(http.address()?).chain(exporter);
+    Ok(closed::refuse_beyond_loopback(&real::env(), ports, server)?)
+}
+
 /// Stops the master and then its slaves.
 async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
     let mut stopped = Ok(());
@@ -75,35 +100,54 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 }
 
 /// Runs `metaq nameserver`.
-pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs) -> Result<ExitCode> {
-    let (OfNameServer { mut settings, security, controller }, data) =
-        settings::nameserver(&args, peers.peers.as_deref())?;
+pub fn nameserver(
+    mut args: Given<NameserverArgs>,
+    peers: &PeersArgs,
+    secure_dir: Option<&Path>,
+    http: HttpArgs,
+) -> Result<ExitCode> {
+    let env = real::env();
+    let (mut all, data) = settings::nameserver(&args, peers.peers.as_deref())?;
+    let folder = all.settings.kv_config_path.with_file_name("");
+    let secrets = Secrets::in_folder(&env, &folder, secure_dir)?;
+    if let Some(secrets) = &secrets {
+        args.set.splice(..0, secrets.nameserver_settings());
+        (all, _) = settings::nameserver(&args, peers.peers.as_deref())?;
+    }
+    let OfNameServer { mut settings, security, controller, is_told_open } = all;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.bind_address, "--listen", address);
         settings.listen_port = address.port();
     }
     if args.print {
-        let security = with_tls_file(&real::env(), &security)?;
-        let (settings, warnings) = settings.in_effect();
+        let security = with_tls_file(&env, &security)?;
+        let (settings, warnings) = settings.clone().in_effect();
         print_settings(
             &(settings.to_properties() + &controller.to_properties() + &security.to_properties()),
             &warnings,
         );
-        return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
+    if !security.signs() && !is_told_open {
+        closed::refuse_beyond_loopback(&env, [address].into_iter().chain(http.address()?), Server::Separate)?;
+    }
+    if args.print {
+        return Ok(ExitCode::SUCCESS);
+    }
     run(async move {
         // Catch signals from here on, so that one during start-up also leads to a clean shutdown.
         let stop = stop_needed();
-        let env = real::env();
         let enforced = with_tls_file(&env, &security)?;
         let kv_config = settings.kv_config_path.clone();
         let nameserver =
             NameServerHandle::start_with_controller(&env, settings, &security, &controller, address, &data).await?;
-        let folder = data.join(&kv_config).with_file_name("");
+        if let Some(secrets) = &secrets {
+            secrets.remember(&env).await?;
+        }
         let names = vec![address.ip().to_string()];
-        let host = Host { security, folder, names, protection: Protection::Unknown(None), exporter: None };
+        let protection = Protection::Unknown { options: None, may_be_open: is_told_open };
+        let host = Host { security, folder, names, protection, exporter: None };
         let http = Http::start(&env, http, false, host, write_talk).await?;
         print_nameserver(&nameserver);
         peers::announce(&controller);
@@ -114,11 +158,13 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         }
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
         enforced::announce(&enforced, None);
-        if controller.peers().is_empty() {
-            announce_ready(Some(format!("metaq broker -n {nameservers}")));
-        } else {
-            announce_ready(Some(words!("metaq broker -n {} --set brokerName=broker-a --failover", nameservers)));
-        }
+        let failover = if controller.peers().is_empty() { "" } else { " --set brokerName=broker-a --failover" };
+        let access = match secure_dir {
+            Some(folder) => words!("--secure-dir {}", folder.display().to_string()),
+            None if is_told_open => "--set authenticationEnabled=false".to_owned(),
+            None => "--listen 127.0.0.1:10911".to_owned(),
+        };
+        announce_ready(Some(format!("{}{failover} {access}", words!("metaq broker -n {}", nameservers))));
         stop.await?;
         nameserver.stop().await;
         Ok(ExitCode::SUCCESS)
@@ -139,7 +185,7 @@ pub fn broker(
         args.set.splice(..0, secrets.settings());
         settings = settings::broker(&args, failover)?;
     }
-    grpc.apply(&mut settings.extra)?;
+    let grpc_address = grpc.apply(&mut settings.extra)?;
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
@@ -150,9 +196,14 @@ pub fn broker(
     if args.print {
         let in_effect = preview_settings(&real::env(), &settings)?;
         print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);
+    }
+    let port = settings.config.listen_port;
+    let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, port), Ok)?;
+    refuse_open_ports(&settings, address, grpc_address, &http, Server::Separate)?;
+    if args.print {
         return Ok(ExitCode::SUCCESS);
     }
-    let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, config.listen_port), Ok)?;
+    let config = &mut settings.config;
     settings.extra.bind_address = address.ip().to_string();
     if args.listen.is_some() && config.broker_ip1.is_empty() && !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
@@ -166,6 +217,7 @@ pub fn broker(
         }
         let nameservers = settings.config.namesrv_addr.clone();
         let (root, is_new) = store_of(&settings.config);
+        create_store_folder(&env, &root);
         if let Some(secrets) = &secrets {
             secrets.add_administrator(&env, &mut settings).await?;
         }

@@ -54,8 +54,17 @@ pub fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerCo
     Err(failure.into())
 }
 
-fn host_of(address: &str) -> &str {
+pub fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+/// Whether `host` is this machine's name, with or without a domain, or its address.
+pub fn is_own(env: &Env, host: &str) -> bool {
+    let short = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);
+    match values::ip(host) {
+        Some(ip) => ip == env.net.own_address(),
+        None => short(host) == short(&env.net.own_name()),
+    }
 }
 
 pub fn is_loopback(address: &str) -> bool {

@@ -12,11 +12,12 @@ use clap::Args;
 use futures::FutureExt;
 
 use super::args::UpArgs;
+use super::closed::Server;
 use super::secure::{Secrets, SecureArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::supervision::stop_needed;
 use super::up::up_nameserver_address;
-use super::{announce_ready, peers, run};
+use super::{announce_ready, create_store_folder, peers, print_settings, refuse_open_ports, run};
 use crate::actors::security::with_tls_file;
 use crate::admin::Failure;
 use crate::admin::address::{reachable, resolve};
@@ -72,8 +73,18 @@ pub(super) fn standby(
         let listens_on = resolve(&args.broker)?;
         let secrets = Secrets::of(&env, &args.data, &secure)?;
         let sets = Vec::from_iter(secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()));
-        let settings = shared_settings(&env, &args.data, &sets).await?;
+        let mut settings = shared_settings(&env, &args.data, &sets)?;
         let name = if name.is_empty() { env.net.own_name() } else { name };
+        let address = up_nameserver_address(&args, listens_on)?;
+        if args.print {
+            print_settings(&settings.to_properties(), &[]);
+        }
+        refuse_open_ports(&settings, listens_on, [address], &http, Server::Standby(&name))?;
+        if args.print {
+            return Ok(ExitCode::SUCCESS);
+        }
+        create_store_folder(&env, &args.data);
+        share_with_nameserver(&env, &mut settings, &args.data).await?;
 
         let security = settings.security.clone();
         let nameservers = peers.join(";");
@@ -86,7 +97,6 @@ pub(super) fn standby(
         // The HTTP port needs no protection. It serves only the standby's lag, which the controllers also give to any
         // client.
         let host = Host { protection: Protection::Off, ..Host::of_broker(&settings, listens_on)? };
-        let address = up_nameserver_address(&args, listens_on)?;
         let data = args.data.clone();
         let setup =
             StandbySetup { name: name.clone(), data, peers: peers.clone(), address, nameserver, settings, settings_of };
@@ -95,9 +105,6 @@ pub(super) fn standby(
         let serving = async {
             if let Some(secrets) = &secrets {
                 secrets.remember(&env).await?;
-                if let Err(error) = env.disk.create_private_dir(&args.data) {
-                    tell!("warning: other local users may read the messages in {}: {error}", args.data.display());
-                }
             }
             let http = Http::start(&env, http, listens_on.port() != 0, host, write_talk).await?;
             let address = standby.nameserver().address();
@@ -117,9 +124,9 @@ pub(super) fn standby(
 }
 
 /// The settings that a node's first broker would have.
-async fn shared_settings(env: &Env, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
+fn shared_settings(env: &Env, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
     let defaults = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
-    let mut settings = settings::member(defaults, data, sets, true)?;
+    let settings = settings::member(defaults, data, sets, true)?;
     let config = &settings.config;
     let refused = if !config.store_path_commit_log.is_empty() || Path::new(&config.store_path_root_dir) != data {
         Some("a standby has all its stores in --data: remove storePathCommitLog and storePathRootDir")
@@ -132,7 +139,6 @@ async fn shared_settings(env: &Env, data: &Path, sets: &[String]) -> Result<Brok
         return Err(Failure::usage(why).into());
     }
     peers::check_secrets(&settings, &with_tls_file(env, &settings.security)?)?;
-    share_with_nameserver(env, &mut settings, data).await?;
     Ok(settings)
 }
 

@@ -1,8 +1,9 @@
 //! `metaq up`: a NameServer and brokers in one process.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::pin::pin;
 use std::process::ExitCode;
 
@@ -13,6 +14,7 @@ use futures::lock::OwnedMutexGuard;
 
 use super::apply::ApplyAtStart;
 use super::args::UpArgs;
+use super::closed::{self, Server};
 use super::failure::BrokerFailure;
 use super::groups::{self, GroupThread, GroupsArgs, GrpcTurn};
 use super::grpc::{self, GrpcArgs};
@@ -26,8 +28,8 @@ use super::standby::{self, StandbyArgs};
 use super::supervision::stop_needed;
 use super::temporary::TemporaryArgs;
 use super::{
-    announce_ready, enforced, exit_code, first_failure, notify_systemd, print_broker, print_nameserver, run,
-    stop_members, store_of,
+    announce_ready, create_store_folder, enforced, exit_code, first_failure, notify_systemd, print_broker,
+    print_nameserver, print_settings, refuse_open_ports, run, stop_members, store_of,
 };
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
@@ -38,7 +40,7 @@ use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Listener, real};
 use crate::http::{Host, Http, HttpArgs};
 use crate::server::node::start_nameserver;
-use crate::server::{BrokerHandle, check_history, share_with_nameserver};
+use crate::server::{BrokerHandle, check_history, preview_settings, share_with_nameserver};
 
 /// The options of `up` that were added after [`UpArgs`] was released.
 pub struct MoreUpArgs {
@@ -78,6 +80,7 @@ pub fn up(
         let broker_address = resolve(&args.broker)?;
         let definition = apply.read(&env)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
+        let loopbacks = nameserver_loopbacks(&env, &args, nameserver_address, &controller.peers());
         let master = master_member(&env, &args)?;
         let secrets = Secrets::of(&env, &args.data, &secure)?;
         let sets: Vec<String> = secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()).collect();
@@ -97,10 +100,27 @@ pub fn up(
             groups::place(&mut settings, &configs[0], group)?;
             configs.push(settings);
         }
+        if args.print {
+            let mut first = configs[0].clone();
+            first.fit_budgets(env.disk.memory(), groups.groups + args.slaves);
+            if first.config.namesrv_addr.is_empty() {
+                first.config.namesrv_addr = peers::nameservers(&controller, reachable(nameserver_address));
+            }
+            let in_effect = preview_settings(&env, &first)?;
+            print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);
+        }
+        let other_ports = Vec::from_iter(grpc.apply(&mut configs[0].extra)?.into_iter().chain([nameserver_address]));
+        for settings in &configs {
+            refuse_open_ports(settings, broker_address, other_ports.clone(), &http, Server::Node(&controller.peers()))?;
+        }
+        if args.print {
+            return Ok(ExitCode::SUCCESS);
+        }
         if own_name::wait(&env, &configs[0].config, &mut stop).await? == Waited::Stopped {
             return Ok(ExitCode::SUCCESS);
         }
         let (root, is_new) = store_of(&configs[0].config);
+        create_store_folder(&env, &args.data);
         let reused = retired::reused(&env, &args.data, &configs[0], groups.groups);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
         for settings in &mut configs {
@@ -117,9 +137,6 @@ pub fn up(
         }
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
-            if let Err(error) = env.disk.create_private_dir(&args.data) {
-                tell!("warning: other local users may read the messages in {}: {error}", args.data.display());
-            }
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
         let http = Http::start(&env, http, broker_address.port() != 0, host, write_talk).await?;
@@ -129,7 +146,7 @@ pub fn up(
             controller.outside_port = default_outside_port(nameserver_address)?;
         }
         let (nameserver, opening) =
-            start_nameserver(&env, settings, &controller, nameserver_address, &args.data, &configs)
+            start_nameserver(&env, settings, &controller, nameserver_address, loopbacks, &args.data, &configs)
                 .await
                 .context("the NameServer did not start")?;
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
@@ -301,14 +318,24 @@ fn print_group(GroupThread { node, address, .. }: &GroupThread) {
     say!("group       {} on {address}, clients are told {advertised}", settings.config.broker_name);
 }
 
-/// The NameServer's listen address. Any client that reaches a NameServer can change its routes, so it defaults to
-/// loopback if the broker is on loopback.
+/// The NameServer's listen address. By default it is open to no other network than the broker.
 pub(super) fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<SocketAddr> {
     let mut address = resolve(&args.nameserver)?;
-    if !args.has("nameserver") && broker.ip().is_loopback() {
-        address.set_ip([127, 0, 0, 1].into());
+    if !args.has("nameserver") && !broker.ip().is_unspecified() {
+        address.set_ip(if closed::is_loopback(broker) { Ipv4Addr::LOCALHOST.into() } else { broker.ip() });
     }
     Ok(address)
+}
+
+/// The loopback addresses on which a NameServer at its default `address` listens too: that of the commands, and that of
+/// this node's own name among the `peers`, which Debian resolves to 127.0.1.1.
+fn nameserver_loopbacks(env: &Env, args: &Given<UpArgs>, address: SocketAddr, peers: &[String]) -> BTreeSet<IpAddr> {
+    if args.has("nameserver") || address.ip().is_unspecified() || closed::is_loopback(address) {
+        return BTreeSet::new();
+    }
+    let own = peers.iter().filter(|peer| peers::is_own(env, peers::host_of(peer)));
+    let own = own.filter_map(|peer| resolve(peer).ok()).map(|peer| peer.ip()).filter(IpAddr::is_loopback);
+    own.chain([Ipv4Addr::LOCALHOST.into()]).collect()
 }
 
 fn default_outside_port(nameserver: SocketAddr) -> Result<u16, UsageError> {
@@ -334,6 +361,7 @@ mod tests {
         for (flags, expected) in [
             (&[][..], "127.0.0.1:9876"),
             (&["--broker", "0.0.0.0:10911"], "0.0.0.0:9876"),
+            (&["--broker", "192.0.2.1:10911"], "192.0.2.1:9876"),
             (&["--nameserver", "0.0.0.0:9876"], "0.0.0.0:9876"),
         ] {
             let matches = Given::<UpArgs>::augment_args(Command::new("up")).get_matches_from([&["up"], flags].concat());

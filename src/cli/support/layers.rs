@@ -140,6 +140,11 @@ impl Layers {
         self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())
     }
 
+    /// Whether `authenticationEnabled=false` is written. An empty value, as from an unset shell variable, is no choice.
+    pub(crate) fn says_open(&self) -> bool {
+        self.last("authenticationEnabled").is_some_and(|value| value.eq_ignore_ascii_case("false"))
+    }
+
     /// The effective keys and values.
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         let entries = keys::that_count(Vec::from_iter(&self.entries), |entry| (&entry.key, &entry.value));

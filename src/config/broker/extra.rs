@@ -298,6 +298,9 @@ pub struct BrokerSettings {
     /// Whether `mappedFileSizeCommitLog` was set explicitly.
     #[serde(skip)]
     pub(crate) segment_size_is_set: Note<bool>,
+    /// Whether `authenticationEnabled=false` was written, so that the broker may listen beyond loopback without users.
+    #[serde(skip)]
+    pub(crate) is_told_open: Note<bool>,
     /// Which of the [byte budgets](super::budgets::KEYS) were set explicitly.
     #[serde(skip)]
     pub(crate) budgets_are_set: Note<[bool; 4]>,

@@ -49,13 +49,20 @@ impl Disk for FileDisk {
         fs::create_dir_all(path)
     }
 
-    fn create_private_dir(&self, path: &Path) -> io::Result<()> {
-        fs::create_dir_all(path)?;
-        // Keep a mode that grants access only to the owner and the group: an operator chose it.
-        match fs::metadata(path)?.mode() & 0o007 {
-            0 => Ok(()),
-            _ => fs::set_permissions(path, fs::Permissions::from_mode(0o700)),
+    fn close_dir(&self, path: &Path) -> io::Result<()> {
+        const OTHERS: u32 = 0o007;
+        const STICKY: u32 = 0o1000;
+        let directory = fs::metadata(path)?;
+        if directory.mode() & OTHERS == 0 {
+            return Ok(());
         }
+        let entries = Vec::from_iter(fs::read_dir(path)?.flatten().filter(|entry| entry.file_name() != "lost+found"));
+        let is_foreign = |entry: &fs::DirEntry| entry.metadata().is_ok_and(|it| it.uid() != directory.uid());
+        if directory.mode() & STICKY != 0 || entries.iter().any(is_foreign) {
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, "other users share this directory"));
+        }
+        let mode = if entries.is_empty() { 0o700 } else { directory.mode() & 0o7777 & !OTHERS };
+        fs::set_permissions(path, fs::Permissions::from_mode(mode))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {

@@ -29,6 +29,7 @@ use crate::store::lite::{self, Lite};
 use crate::store::old_ends::OldEndsFile;
 use crate::store::options::StoreOptions;
 use crate::store::paths;
+use crate::store::private_folders::close_store;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
 use crate::store::queues::Queues;
 use crate::store::segment_size;
@@ -264,6 +265,7 @@ async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenE
         let above = directory.ancestors().skip(1).map(|path| if path == Path::new("") { Path::new(".") } else { path });
         parents.extend(above.map(Path::to_owned));
     }
+    close_store(&*env.disk, &options.root, &options.commit_log_dir);
     if !env.canary(Canary::NoDirectorySync) {
         let of_files = [options.commit_log_dir.clone(), options.root.join("config")];
         parents.extend(of_files.into_iter().filter(|directory| env.disk.exists(directory)));

@@ -55,7 +55,7 @@ class Engine:
         """A host for clients. It has the address and the name server of a new container in this network."""
         options = [f"--name={INSIDE}", f"--hostname={INSIDE}", f"--network={network}", "--no-healthcheck"]
         # The image has no program that only waits.
-        self.docker("run", "--detach", *options, self.image.name, "nameserver")
+        self.docker("run", "--detach", *options, self.image.name, "nameserver", "--listen=127.0.0.1:9876")
         found = DockerContainer(self, INSIDE).inspect()
         host = self._stack.enter_context(contextlib.closing(Host(INSIDE, self._directory)))
         host.run("mount", "--bind", found["ResolvConfPath"], "/etc/resolv.conf")

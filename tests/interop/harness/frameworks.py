@@ -77,7 +77,7 @@ class Hosts:
         for node in NODES:
             host = self.network.hosts[node]
             argv = [str(self.binary), "up", "--broker", f"{host.address}:10911", "--peers", self.nameservers()]
-            argv += ["--http", "off", "--grpc", "off"]
+            argv += ["--http", "off", "--grpc", "off", "--set=authenticationEnabled=false"]
             argv += [f"--set={key}={value}" for key, value in SMALL_FILES.items()]
             host.start("metaq", argv, {"NO_COLOR": "1", **ANY_DISK})
 

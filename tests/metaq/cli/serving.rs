@@ -77,7 +77,8 @@ fn the_only_host_may_not_stop() {
 #[test]
 fn a_nameserver_with_two_addresses_counts_once() {
     let port = free_port();
-    let _twice = Server::start_nameserver(&["--listen", &format!("0.0.0.0:{port}")]);
+    let _twice =
+        Server::start_nameserver(&["--listen", &format!("0.0.0.0:{port}"), "--set=authenticationEnabled=false"]);
     let other = Server::start_nameserver(&["--listen", "127.0.0.3:0"]);
     let both = format!("127.0.0.1:{port};{}", other.nameserver());
     let _broker = Server::spawn(serve::broker(&other.directory().join("broker"), &["-n", &both]));

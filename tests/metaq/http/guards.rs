@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
 use super::safety::basic;
-use crate::support::{ANY, HttpPort, Process, Server, eventually_blocking, put, set_flags};
+use crate::support::{ANY, HttpPort, Process, Server, eventually_blocking, metaq, put, set_flags};
 
 #[tokio::test]
 async fn the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
@@ -35,19 +35,21 @@ fn the_host_name_is_checked_at_a_containers_address() {
     let own = SocketAddr::new(real::env().net.own_address(), 0);
     // A machine without a network has only loopback, where every request is checked.
     let unchecked = if own.ip().is_loopback() { 403 } else { 200 };
-    let own = own.to_string();
     let rebound = ["Host: other.test:8082", "Origin: http://other.test:8082"];
-    for (flags, others) in [(&[][..], unchecked), (&["--http-check-host"], 403)] {
-        let args = ["console", "-n", up.nameserver(), "--http", &own, "--http-allow-changes"];
-        let console = Process::start(&[&args, flags].concat());
-        let port = console.http_port("console");
-        let status = |request, headers: &[&str]| port.ask(request, headers, "").status;
-        let create = "POST /api/v1/topics?topic=T&replace";
-        assert_eq!(status(create, &["Host: localhost:8082", "Origin: http://localhost:8082"]), 200);
-        assert_eq!(status("DELETE /api/v1/topics/T", &rebound), 403);
-        assert_eq!([create, "GET /api/v1/topics", "GET /"].map(|request| status(request, &rebound[..1])), [others; 3]);
-        assert_eq!(status("GET /metrics", &rebound[..1]), unchecked);
+    let own = own.to_string();
+    let mut command = metaq(&["console", "-n", up.nameserver(), "--http", &own, "--http-allow-changes"]);
+    command.args(["--http-host", "mq.test"]).env("METAQ_SET_authenticationEnabled", "false");
+    let console = Process::spawn(command);
+    let port = console.http_port("console");
+    let status = |request, headers: &[&str]| port.ask(request, headers, "").status;
+    let create = "POST /api/v1/topics?topic=T&replace";
+    assert_eq!(status(create, &["Host: localhost:8082", "Origin: http://localhost:8082"]), 200);
+    assert_eq!(status("DELETE /api/v1/topics/T", &rebound), 403);
+    assert_eq!([create, "GET /api/v1/topics", "GET /"].map(|request| status(request, &rebound[..1])), [403; 3]);
+    for name in ["mq.test", &real::env().net.own_name()] {
+        assert_eq!(status("GET /api/v1/topics", &[&format!("Host: {name}:8082")]), 200, "{name}");
     }
+    assert_eq!(status("GET /metrics", &rebound[..1]), unchecked);
 }
 
 #[test]

@@ -155,8 +155,8 @@ async fn only_the_inner_credentials_get_a_secret_and_only_with_the_setting() {
 #[test]
 fn a_certificate_of_version_1_is_refused_with_the_line_that_reissues_it() {
     let [old, key, ca] = ["version-1.pem", "ec-sec1.key", "rsa.pem"].map(vector);
-    let mut up =
-        start(&format!("{}tls.server.need.client.auth=require\ntls.server.trustCertPath={ca}", serving(&old, &key)));
+    let required = "tls.server.mode=permissive\ntls.server.need.client.auth=require";
+    let mut up = start(&format!("{}{required}\ntls.server.trustCertPath={ca}", serving(&old, &key)));
     assert_ne!(up.run(&["topic", "list", "--tls-insecure", "--tls-cert", &old, "--tls-key", &key]).code, Some(0));
     assert!(up.process.line_with("X.509 version 1").contains("openssl x509 -in client.pem"));
     assert!(series(&up, "metaq_refused_connections_total", "nameserver")[0] > 0);

@@ -55,6 +55,10 @@ pub fn metaq<'a>(args: impl Args<'a>) -> Command {
     if !args.contains(&"nameserver") && !args.contains(&"-p") {
         command.envs([ANY_DISK_SPACE_VARIABLE]);
     }
+    // `-p` refuses the default address, a wildcard, without this choice.
+    if args.contains(&"-p") && matches!(args, ["broker" | "nameserver" | "namesrv", ..]) {
+        command.env("METAQ_SET_authenticationEnabled", "false");
+    }
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
     for name in ["CONFIG", "CONTEXT", "USER", "SECRET", "SECRET_FILE", "NEW_SECRET", "TLS_CA", "LOG_FORMAT"] {

@@ -97,7 +97,7 @@ def create_users(operator: Operator) -> None:
 
 def _start_without_security(operator: Operator) -> None:
     operator.deployment.has_secure_clients = False
-    operator.edit(UNIT, r" --secure-dir \S+", "")
+    operator.edit(UNIT, r" --secure-dir \S+", " --set authenticationEnabled=false")
     operator.edit(HAPROXY_CFG, r"(?m)^ *default-server check-ssl.*\n| verifyhost \w+", "")
     for name in NODES:
         install_node(operator, name)

@@ -12,6 +12,10 @@
   {{- end }}
 {{- end }}
 
+{{- if not (hasKey .Values.secure "enabled") }}
+  {{- fail "choose --set secure.enabled=true for TLS and users, or --set secure.enabled=false to let every pod read, send and delete" }}
+{{- end }}
+
 {{- if not .Values.secure.enabled }}
   {{- if .Values.secure.secretName }}
     {{- fail "secure.secretName needs secure.enabled=true" }}

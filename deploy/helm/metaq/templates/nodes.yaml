@@ -75,6 +75,8 @@ spec:
             - --peers={{ include "metaq.peers" . }}
             {{- if .Values.secure.enabled }}
             - --secure-dir=/etc/metaq/secure
+            {{- else }}
+            - --set=authenticationEnabled=false
             {{- end }}
             - --set=metricsExporterType=PROM
             - --set=metricsPromExporterHost=0.0.0.0

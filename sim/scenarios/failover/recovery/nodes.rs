@@ -172,7 +172,8 @@ impl Nodes {
         let env = self.env(node, "controller");
         let of_nameserver = self.plan.nameserver_config()?;
         let (_nameserver, opening) =
-            metaq::start_nameserver(&env, of_nameserver, &controller, address, Path::new(DATA), &settings).await?;
+            metaq::start_nameserver(&env, of_nameserver, &controller, address, [].into(), Path::new(DATA), &settings)
+                .await?;
 
         let opens_in = self.board().opens_in.get(&node).copied().unwrap_or_default();
         env.clock.sleep(opens_in).await;

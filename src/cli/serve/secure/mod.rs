@@ -23,7 +23,8 @@ use crate::store::private_file;
 
 const ADMIN: &str = "admin";
 
-const SETTINGS: [&str; 3] = ["tls.server.mode=enforcing", "authenticationEnabled=true", "authorizationEnabled=true"];
+const TLS: &str = "tls.server.mode=enforcing";
+const USERS: [&str; 2] = ["authenticationEnabled=true", "authorizationEnabled=true"];
 
 /// The options that make `metaq up` secure.
 #[derive(Clone, Debug, Default, Args)]
@@ -77,7 +78,12 @@ impl Secrets {
 
     /// The settings that turn security on, as `key=value`. `--set` overrides them.
     pub fn settings(&self) -> Vec<String> {
-        SETTINGS.map(str::to_owned).into_iter().chain(self.folder.iter().flat_map(NodeFolder::settings)).collect()
+        USERS.map(str::to_owned).into_iter().chain(self.nameserver_settings()).collect()
+    }
+
+    /// Those of [`Secrets::settings`] that a NameServer has. It keeps no users.
+    pub fn nameserver_settings(&self) -> Vec<String> {
+        [TLS.to_owned()].into_iter().chain(self.folder.iter().flat_map(NodeFolder::settings)).collect()
     }
 
     /// Makes the administrator the initial user. A node without a folder creates the secret, unless that exists.

@@ -15,7 +15,11 @@ pub(super) fn apply(mut layers: Layers, settings: &mut BrokerSettings) -> Result
             break;
         }
     }
+    super::implied::rights(&mut layers);
+    super::implied::tls_mode(&mut layers);
+    let is_told_open = layers.says_open();
     layers.apply(|key, value| settings.set(key, value))?;
+    settings.is_told_open.0 = is_told_open;
     // A conflict that involves no file is reported later, when the broker starts.
     if let Some(located) = located {
         bail!("{located}");

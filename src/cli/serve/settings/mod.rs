@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod given;
+mod implied;
 mod places;
 
 use std::net::SocketAddr;
@@ -35,6 +36,8 @@ pub struct OfNameServer {
     pub settings: NameServerSettings,
     pub security: SecurityConfig,
     pub controller: ControllerConfig,
+    /// Whether `authenticationEnabled=false` was written.
+    pub is_told_open: bool,
 }
 
 impl OfNameServer {
@@ -205,6 +208,8 @@ pub fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, &data))?;
     layers.extend(sets);
     default_tls_file(&mut layers);
+    implied::tls_mode(&mut layers);
+    all.is_told_open = layers.says_open();
     layers.apply(|key, value| all.set(key, value))?;
     let settings = &mut all.settings;
     settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));

@@ -121,6 +121,7 @@ async fn a_broker_with_an_ipv6_address_serves_both_families() {
     let directory = TempDir::new().unwrap();
     let mut args = vec!["broker", "--data", text(directory.path()), "--set", "brokerIP1=::1", "--set", "listenPort=0"];
     args.extend(set_flags(&SMALL_FILES));
+    args.push("--set=authenticationEnabled=false");
     let mut broker = Process::start(&args);
     let line = broker.line("broker ");
     let port = line.rsplit(':').next().unwrap().parse().unwrap();
