@@ -66,7 +66,8 @@ impl Voter {
         }
     }
 
-    /// Refuses the entries of a current leader that lacks what is committed here. Raft would take the two logs for equal.
+    /// Refuses the entries or the snapshot of a current leader that lacks what is committed here. Raft would take the two
+    /// logs for equal, and panic at the snapshot.
     fn check_history(&self, leader: Ballot, mut places: impl Iterator<Item = Place>) -> Result<(), String> {
         let state = self.files.state();
         let is_current = state.ballot.is_none_or(|own| (own.term, own.candidate) <= (leader.term, leader.candidate));
@@ -137,6 +138,7 @@ impl Voter {
                 {
                     return Err("the Raft snapshot is not valid".to_owned());
                 }
+                self.check_history(ballot, image.applied.into_iter())?;
                 let snapshot = Snapshot { meta: image.meta(), snapshot: *image };
                 let answer = self.raft.install_full_snapshot(ballot.into(), snapshot).await.map_err(text)?;
                 Ok(Reply::Ballot(answer.vote.into()))
@@ -184,7 +186,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::super::files::{Files, Saved};
-    use super::super::formats::{Content, Record, Roster};
+    use super::super::formats::{Content, Image, Record, Roster};
     use super::super::runtime::scoped;
     use super::super::site::Site;
     use super::super::{Founding, Setup};
@@ -247,6 +249,23 @@ mod tests {
                 let refusal = voter.receive(append(term)).boxed_local().await.err();
                 assert_eq!(refusal.as_deref(), Some("the leader has lost entries that are committed here"));
             }
+        });
+    }
+
+    #[test]
+    fn a_snapshot_that_contradicts_a_committed_entry_is_refused_and_raft_goes_on() {
+        with_voter(async |voter: &Voter| {
+            let snapshot = |term, index| {
+                let applied = Some(Place { term: 3, leader: 8, index });
+                let image = Box::new(Image { applied, roster: voter.roster(), ..Image::default() });
+                Message::Snapshot { ballot: Ballot { term, ..BALLOT }, image }
+            };
+            for index in [0, COMMITTED.index] {
+                let refusal = voter.receive(snapshot(4, index)).boxed_local().await.err();
+                assert_eq!(refusal.as_deref(), Some("the leader has lost entries that are committed here"));
+            }
+            let to_deposed = voter.receive(snapshot(3, 0)).boxed_local().await;
+            assert!(matches!(to_deposed, Ok(Reply::Ballot(BALLOT))));
         });
     }
 
