@@ -94,6 +94,8 @@ pub(crate) trait Identity: Send + Sync + 'static {
     /// Starts TLS on a new connection to `host:port`, if that is configured.
     fn secure<'a>(&'a self, stream: Box<dyn Stream>, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>>;
 
+    fn uses_tls(&self) -> bool;
+
     /// The current credentials for signing requests.
     fn credentials(&self) -> Option<Arc<Credentials>>;
 

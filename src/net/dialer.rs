@@ -33,6 +33,10 @@ impl Identity for Dialer {
         })
     }
 
+    fn uses_tls(&self) -> bool {
+        self.tls.is_some()
+    }
+
     fn credentials(&self) -> Option<Arc<Credentials>> {
         self.credentials.get().first().cloned()
     }

@@ -240,8 +240,8 @@ pub enum Fitness {
     SlowDisk,
     /// The member's disk is above the limit of forced cleaning: as the master, it deletes messages before they expire.
     Full,
-    /// The member's certificate is not valid now, so no peer that verifies it can connect. Releases before 0.7.0 take
-    /// this for `Refusing`.
+    /// The member's certificate is not valid now, or the other members refuse it, so no peer that verifies it can
+    /// connect. Releases before 0.7.0 take this for `Refusing`.
     InvalidCertificate,
     /// The member refuses writes, or is about to. A value of a later release counts as this.
     #[serde(other)]
@@ -273,7 +273,7 @@ impl std::fmt::Display for Fitness {
             Fitness::WrongClock => "has a wrong clock",
             Fitness::SlowDisk => "has a disk that is too slow",
             Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
-            Fitness::InvalidCertificate => "has a certificate that is not valid now",
+            Fitness::InvalidCertificate => "has a certificate that is not valid now, or that the other members refuse",
             Fitness::Refusing => "has a full disk or cannot write",
         })
     }

@@ -12,6 +12,11 @@ pub(crate) const REPORT: &str = "report";
 pub(crate) const OF_ALL: &str = "all";
 /// A value of [`REPORT`]: the broker probes only its master.
 pub(crate) const OF_MASTER: &str = "master";
+/// A value of [`REPORT`]: the broker probes only the member of its replica group whose address is in [`MEMBER`]. Release
+/// 0.7.0 probes all servers instead.
+pub(crate) const OF_MEMBER: &str = "member";
+/// The request's field for [`OF_MEMBER`].
+pub(crate) const MEMBER: &str = "memberAddr";
 
 /// The bytes that a test of a link moves each way. They fill more than one packet.
 pub(crate) const TEST_BYTES: usize = 4 << 10;
@@ -68,6 +73,14 @@ pub(crate) struct BalancerCheck {
 }
 
 impl PeerReport {
+    /// Whether the reporting broker accepts the certificate at `address`. `None` if it could not connect.
+    pub(crate) fn accepts_certificate_of(&self, address: &str) -> Option<bool> {
+        if self.refusals.iter().any(|refusal| refusal.is_tls && refusal.address == address) {
+            return Some(false);
+        }
+        (!self.unreachable.iter().any(|it| it == address)).then_some(true)
+    }
+
     /// Reads either form of the response.
     pub(crate) fn read(body: &[u8]) -> serde_json::Result<PeerReport> {
         match serde_json::from_slice(body) {

@@ -79,37 +79,75 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     assert_eq!(trio.bodies(), ["before", "by a user", "relayed"].map(str::to_owned).into());
 }
 
+type Authority = CertifiedIssuer<'static, KeyPair>;
+
+const LONG: time::Duration = time::Duration::days(100);
+
+fn authority(name: &str) -> Authority {
+    let mut parameters = CertificateParams::default();
+    parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    parameters.distinguished_name.push(DnType::CommonName, name);
+    CertifiedIssuer::self_signed(parameters, KeyPair::generate().unwrap()).unwrap()
+}
+
+/// Writes the certificate and the key of node `n` into one file.
+fn issue(trio: &Trio, n: usize, authority: &Authority, lasts: time::Duration) -> String {
+    let key = KeyPair::generate().unwrap();
+    let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+    parameters.not_after = OffsetDateTime::now_utc() + lasts;
+    let both = parameters.signed_by(&key, authority).unwrap().pem() + &key.serialize_pem();
+    put(trio.directory.path(), &format!("{n}.pem"), both)
+}
+
+fn trust(trio: &Trio, n: usize, authorities: &[&Authority]) -> String {
+    put(trio.directory.path(), &format!("ca-{n}.pem"), String::from_iter(authorities.iter().map(|it| it.pem())))
+}
+
+/// Three nodes with TLS, each with its own certificate and trust file. The commands trust `authority`.
+fn trio_under(authority: &Authority) -> Trio {
+    let mut trio = Trio::new(&["tls.enable=true"]);
+    for n in 0..3 {
+        let own = issue(&trio, n, authority, LONG);
+        let trusted = trust(&trio, n, &[authority]);
+        trio.settings.extend([
+            format!("tls.server.certPath={own}"),
+            format!("tls.server.keyPath={own}"),
+            format!("tls.client.trustCertPath={trusted}"),
+        ]);
+        trio.start_node(n);
+    }
+    trio.whole();
+    trio.tools.connection = vec!["--tls-ca".to_owned(), put(trio.directory.path(), "ca.pem", authority.pem())];
+    trio
+}
+
+#[track_caller]
+fn hands_over_and_health_names_the_certificate(trio: &Trio, old: usize) {
+    eventually_blocking(|| trio.master() != old);
+    trio.send("after");
+    let health = trio.run(&["cluster", "health", "--format", "{state} {what}"]);
+    let first = health.out.lines().find(|row| !row.starts_with("ok")).unwrap();
+    assert!(first.contains("certificate") && !health.out.contains("no controller leads"), "{health:?}");
+}
+
 /// An expired certificate does not replace a valid one, so the master gets one that is about to expire.
 #[test]
 #[ignore = "long tier"]
 fn a_master_whose_certificate_expires_hands_over_and_health_names_it_first() {
-    let mut trio = Trio::new(&["tls.enable=true"]);
-    let folder = trio.directory.path().to_owned();
-    let mut of_authority = CertificateParams::default();
-    of_authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    of_authority.distinguished_name.push(DnType::CommonName, "the CA");
-    let authority = CertifiedIssuer::self_signed(of_authority, KeyPair::generate().unwrap()).unwrap();
-    let trusted = put(&folder, "ca.pem", authority.pem());
-    let issue = |n: usize, lasts: time::Duration| {
-        let key = KeyPair::generate().unwrap();
-        let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
-        parameters.not_after = OffsetDateTime::now_utc() + lasts;
-        put(&folder, &format!("{n}.pem"), parameters.signed_by(&key, &authority).unwrap().pem() + &key.serialize_pem())
-    };
-    trio.settings.push(format!("tls.client.trustCertPath={trusted}"));
-    for n in 0..3 {
-        let file = issue(n, time::Duration::days(100));
-        trio.settings.extend([format!("tls.server.certPath={file}"), format!("tls.server.keyPath={file}")]);
-        trio.start_node(n);
-    }
-    trio.whole();
+    let authority = authority("the CA");
+    let trio = trio_under(&authority);
     let old = trio.master();
+    issue(&trio, old, &authority, time::Duration::seconds(5));
+    hands_over_and_health_names_the_certificate(&trio, old);
+}
 
-    issue(old, time::Duration::seconds(5));
-    eventually_blocking(|| trio.master() != old);
-    trio.tools.connection = vec!["--tls-ca".to_owned(), trusted];
-    trio.send("after");
-    let health = trio.run(&["cluster", "health", "--format", "{state} {what}"]);
-    let first = health.out.lines().find(|row| !row.starts_with("ok")).unwrap();
-    assert!(first.contains("certificate"), "{health:?}");
+#[test]
+#[ignore = "long tier"]
+fn a_master_whose_new_ca_only_it_trusts_hands_over() {
+    let [old_ca, new_ca] = ["the CA", "the next CA"].map(authority);
+    let trio = trio_under(&old_ca);
+    let old = trio.master();
+    trust(&trio, old, &[&old_ca, &new_ca]);
+    issue(&trio, old, &new_ca, LONG);
+    hands_over_and_health_names_the_certificate(&trio, old);
 }

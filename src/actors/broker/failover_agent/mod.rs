@@ -3,6 +3,7 @@
 //!
 //! The actor lives for one run, from opening the store to closing it.
 
+mod certificate;
 mod commands;
 mod cut_off;
 mod hand_over;
@@ -20,6 +21,7 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
+use self::certificate::OwnCertificate;
 use self::member_file::MemberFile;
 use self::waiting::WaitLog;
 use crate::actors::address::Address;
@@ -92,6 +94,7 @@ pub(crate) struct Agent {
     myself: AgentHandle,
     file: MemberFile,
     wait_log: WaitLog,
+    certificate: OwnCertificate,
     /// The last seen value of `ControllerView::returns`, which counts reconnections to controllers.
     returns: u64,
     /// The version of the replica group whose pending changes (missed changes of topics and users) are being enforced.
@@ -115,12 +118,14 @@ impl Actor for FailoverAgent {
         spawn(cut_off::watch(parts.clone()));
         let member = parts.new_member(&file);
         let wait_log = WaitLog::new(parts.node.now());
+        let certificate = OwnCertificate::watch(&parts.node);
         Ok(Some(Agent {
             member,
             parts,
             myself,
             file,
             wait_log,
+            certificate,
             returns: 0,
             pending_changes_version: None,
             stop_waiters: Vec::new(),
@@ -180,14 +185,6 @@ async fn wake(parts: Parts, agent: AgentHandle) {
     }
 }
 
-/// Open connections outlast a certificate, so nothing else would tell a master that clients and slaves cannot connect to it.
-fn fitness_of_certificate(node: &Node) -> Fitness {
-    let is_invalid = node.entrance.as_ref().is_some_and(|entrance| entrance.expiry().is_invalid());
-    // The others judge the certificate by their own clocks.
-    let is_clock_wrong = node.env.checked_clock.as_ref().is_some_and(|clock| clock.skew_ms().is_some());
-    if is_invalid && !is_clock_wrong { Fitness::InvalidCertificate } else { Fitness::Fit }
-}
-
 impl Agent {
     /// Passes the controllers' latest decisions and the broker's current state to the failover rules.
     async fn reconcile(&mut self) {
@@ -216,7 +213,7 @@ impl Agent {
         if is_slow || self.member.succession().is_measuring_due(node.now()) {
             let of_store = log.store.fitness(&checked_retention_policy(&node.settings()).0);
             let of_speed = if is_slow { Fitness::SlowDisk } else { Fitness::Fit };
-            self.on(Event::FitnessMeasured(of_store.max(of_speed).max(fitness_of_certificate(&node)))).await;
+            self.on(Event::FitnessMeasured(of_store.max(of_speed).max(self.certificate.fitness(&node)))).await;
         }
         self.on(Event::Tick(self.parts.facts())).await;
         *lock(&failover.succession) = self.member.succession();

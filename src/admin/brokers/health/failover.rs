@@ -67,6 +67,11 @@ fn without_majority(all: &Controllers, reach: &Reach) -> Sentence {
             ),
         };
     }
+    if let Some(leader) =
+        all.overview.leader.as_ref().filter(|it| !all.overview.leads && !reach.responding.contains(*it))
+    {
+        return sentence!("{0} follows the leader {1}, which does not respond to this command", asked, leader);
+    }
     sentence!(
         "no controller leads a majority, as far as {0} knows; if this lasts, it cannot reach {1}, \
          which this command reaches: check the network between them, and ask there with -n",

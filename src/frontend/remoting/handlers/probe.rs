@@ -10,7 +10,7 @@ use crate::actors::broker::reach::{Exchange, accepts, exchange, reaches};
 use crate::actors::state::{Node, lock};
 use crate::frontend::remoting::relay::Handling;
 use crate::net::tls::is_about_certificate;
-use crate::proto::body::peers::{OF_MASTER, PeerRefusal, PeerReport, REPORT};
+use crate::proto::body::peers::{MEMBER, OF_MASTER, OF_MEMBER, PeerRefusal, PeerReport, REPORT};
 use crate::proto::remoting::{Response, response};
 
 /// The outcome of each probe, by server address.
@@ -22,6 +22,7 @@ pub(super) async fn peers(call: &Call) -> Response {
     match call.command.ext(REPORT) {
         None => json(&refusals(node, &exchanges(node).await)),
         Some(OF_MASTER) => json(&PeerReport { relays_to: reached_master(node).await, ..PeerReport::default() }),
+        Some(OF_MEMBER) => json(&report_of_member(node, call.command.ext(MEMBER).unwrap_or_default()).await),
         Some(_) => json(&report(node).await),
     }
 }
@@ -29,6 +30,18 @@ pub(super) async fn peers(call: &Call) -> Response {
 async fn reached_master(node: &Node) -> Option<String> {
     let Handling::Relay(master) = Handling::of(&node.member()?.standing(), &node.route_address()) else { return None };
     reaches(&node.env, &master.address).await.then_some(master.address)
+}
+
+/// Probes one member of this replica group. Any other address counts as unreachable, and is not dialed.
+async fn report_of_member(node: &Node, address: &str) -> PeerReport {
+    let group = node.member().and_then(|member| member.group());
+    let mut exchanges = Exchanges::new();
+    if group.is_some_and(|group| group.members.values().any(|member| member.address == address)) {
+        exchanges.insert(address.to_owned(), exchange(&node.env, address).await);
+    }
+    let has_responded = matches!(exchanges.get(address), Some(Exchange::Responded(_)));
+    let unreachable = if has_responded { Vec::new() } else { vec![address.to_owned()] };
+    PeerReport { refusals: refusals(node, &exchanges), unreachable, ..PeerReport::default() }
 }
 
 async fn report(node: &Node) -> PeerReport {
