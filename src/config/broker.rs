@@ -60,7 +60,8 @@ settings! {
     broker_config_path: String = String::new(), path;
     /// Name of the cluster.
     broker_cluster_name: String = "DefaultCluster".to_owned();
-    /// Name shared by a master and its slaves. If empty, the host name; `metaq up` uses `broker-a`.
+    /// Name shared by a master and its slaves. If empty, the store keeps its name. A new store takes the host name, or `broker-a` with
+    /// `metaq up`.
     broker_name: String = String::new();
     /// 0 for the master, above 0 for a slave. With automatic failover, it does not say which member is the master.
     broker_id: u64 = 0;

@@ -79,20 +79,32 @@ pub struct Master {
 pub struct Registered {
     /// The master to follow, if the registrant is a slave with a known master.
     pub master: Option<Master>,
-    /// The previous `ip:port` of this broker name and id, if it differs. Either the broker has moved, or two brokers
-    /// have the same name and keep replacing each other.
+    /// The previous `ip:port` of this broker name and id, if it differs, as after a promotion.
     pub displaced: Option<String>,
     /// The `ip:port` of the broker that holds the registrant's name and id with a newer epoch: the registration was ignored.
     pub outranked_by: Option<String>,
 }
 
-/// Why a registration was refused. A refused registration changes nothing.
+/// Why a registration was refused. A refused registration adds nothing to the routes.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RegisterError {
     /// An unknown broker sent a partial update, such as a single topic, before its full table.
     #[error("register broker failed")]
     SingleTopicFirst,
+    /// Another broker holds the name and id, and is still connected.
+    #[error(
+        "the broker at {holder} is registered as {broker} with id {id}; give this one its own brokerName, or a \
+         brokerId of its own as a slave. If that broker is gone, this one takes its place at its time-out"
+    )]
+    NameTaken {
+        /// The broker name.
+        broker: String,
+        /// The broker id.
+        id: i64,
+        /// The `ip:port` of the other broker.
+        holder: String,
+    },
     /// A name or address is empty or too long.
     #[error("{0} must have 1 to {NAME_BYTES_MAX} bytes")]
     IllegalName(&'static str),
@@ -148,6 +160,7 @@ impl RouteTable {
             return Ok(Registered { master: master_for(new.broker_id, group), ..Registered::default() });
         }
         let min_before = group.min_id();
+        let is_promoted = new.broker_id == MASTER_ID && group.at_mut(new.address).is_some();
         // A slave that became master keeps its address.
         group.members.retain(|id, member| *id == new.broker_id || member.address != new.address);
         if is_outranked(group, new) {
@@ -169,6 +182,24 @@ impl RouteTable {
             return Ok(Registered { outranked_by, ..Registered::default() });
         }
         let holder = group.members.get(&new.broker_id).filter(|holder| holder.address != new.address);
+        // With failover, the controllers have decided who has an id. Apache's DLedger promotes without a new version.
+        if let Some(holder) = holder.filter(|holder| !has_failover && !is_promoted && keeps_id(holder, connection, new))
+        {
+            crate::sometimes!("a second broker of one name and id was refused");
+            let holder = holder.address.clone();
+            if let Some(Pass { held_back }) = self.conflict_warnings.pass((name, new.broker_id), now) {
+                tracing::warn!(
+                    broker = new.broker,
+                    id = new.broker_id,
+                    holder,
+                    address = new.address,
+                    held_back,
+                    "refused a registration: another broker holds this brokerName and id"
+                );
+            }
+            self.unrouted.note(now, rival(new, new.address));
+            return Err(RegisterError::NameTaken { broker: new.broker.to_owned(), id: new.broker_id, holder });
+        }
         let is_deposed = |holder: &Member| {
             has_failover && new.broker_id == MASTER_ID && holder.version.state_version < new.version.state_version
         };
@@ -346,8 +377,13 @@ fn is_late(member: &Member, connection: ConnectionId, new: &Registration<'_>) ->
     not_newer && (connection < member.connection || reordered)
 }
 
-/// Whether another process holds the id with a larger state version (the epoch of controller mode). With equal
-/// versions, the later registration wins.
+/// Whether `holder` keeps its id against a registration from another address. It does unless a promotion has raised the
+/// state version since, or the registration is the holder's own, on its connection.
+fn keeps_id(holder: &Member, connection: ConnectionId, new: &Registration<'_>) -> bool {
+    holder.connection != connection && holder.version.state_version >= new.version.state_version
+}
+
+/// Whether another process holds the id with a larger state version (the epoch of controller mode).
 fn is_outranked(group: &Group, new: &Registration<'_>) -> bool {
     group
         .members

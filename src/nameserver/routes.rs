@@ -31,8 +31,7 @@ pub struct RouteTable {
     pub(super) canaries: Canaries,
 }
 
-/// The interval between warnings that one broker has replaced another. Two brokers with the same name and id replace
-/// each other every few seconds.
+/// The interval between warnings of two brokers with the same name and id. The second one tries again every few seconds.
 const CONFLICT_WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 impl RouteTable {
@@ -97,7 +96,7 @@ impl RouteTable {
                 broker = &*broker,
                 id,
                 times,
-                "addresses kept replacing each other under one brokerName and id"
+                "several addresses kept registering under one brokerName and id"
             );
         }
         self.debug_check();

@@ -1,5 +1,5 @@
 //! Tracks brokers that are missing from the routes: those that vanished, and those that still run although another
-//! process has replaced them.
+//! process has their name and id.
 //!
 //! `metaq cluster health` reads this. Of the routes, only that of the [template topic](super::template) depends on it.
 

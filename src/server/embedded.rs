@@ -8,6 +8,7 @@ use anyhow::{Result, anyhow};
 
 use super::broker::BrokerHandle;
 use super::security::share_with_nameserver;
+use super::store_name;
 use crate::actors::nameserver::NameServerHandle;
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
@@ -62,7 +63,8 @@ impl Embedded {
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();
         all.extra.expect_shared_disk();
-        let unknown = all.apply(&format!("{SMALL}{settings}"))?;
+        let name = store_name::kept_or(env, data, store_name::DEFAULT)?;
+        let unknown = all.apply(&format!("{SMALL}brokerName={name}\n{settings}"))?;
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }

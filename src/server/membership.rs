@@ -105,7 +105,7 @@ pub(super) fn has_run(env: &Env, config: &BrokerConfig) -> bool {
 }
 
 /// Whether the commit log has a record. A record begins with its size, so an empty segment begins with zeros.
-fn has_records(env: &Env, config: &BrokerConfig) -> bool {
+pub(super) fn has_records(env: &Env, config: &BrokerConfig) -> bool {
     let folder = crate::actors::state::options::store_options(config, env).commit_log_dir;
     let segments = env.disk.read_dir(&folder).unwrap_or_default();
     segments.iter().filter(|entry| paths::file_base(&entry.name).is_some()).any(|segment| {

@@ -22,6 +22,7 @@ mod security;
 mod settings;
 #[cfg(feature = "operations")]
 pub(crate) mod standby;
+pub(crate) mod store_name;
 mod tier;
 
 pub use broker::BrokerHandle;

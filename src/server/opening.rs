@@ -109,6 +109,7 @@ pub(super) async fn open(
     let owner = if is_slave(config) { LogOwner::Slave } else { LogOwner::Master };
     let admitted = recovery::admit(env, store_options(config, env), owner).await?;
     let mut tables = ConfigFiles::load(env, config)?;
+    super::store_name::record(env, config, &tables.topics.1).await?;
     let root = Path::new(&config.store_path_root_dir);
     if is_segment_size_open || env.disk.exists(&segment_size::record_path(root)) {
         segment_size::record(&env.disk, root, config.mapped_file_size_commit_log).await?;

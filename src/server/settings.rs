@@ -1,7 +1,10 @@
 //! The settings that a broker starts with, which are also those that `-p` prints. Nothing here writes.
 
+use std::path::Path;
+
 use anyhow::{Result, anyhow};
 
+use super::store_name;
 use crate::actors::failover::GroupSettings;
 use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::Env;
@@ -12,10 +15,11 @@ pub(super) fn at_start(env: &Env, given: &BrokerSettings) -> Result<(InEffect, O
     let mut in_effect = given.in_effect().map_err(|conflict| anyhow!("settings: {conflict}"))?;
     let config = &mut in_effect.settings.config;
     if config.broker_name.is_empty() {
-        config.broker_name = match env.net.own_name() {
-            name if name.is_empty() => "broker-a".to_owned(),
-            name => name,
-        };
+        let host = env.net.own_name();
+        let default = if host.is_empty() { store_name::DEFAULT } else { &host };
+        config.broker_name = store_name::kept_or(env, Path::new(&config.store_path_root_dir), default)?;
+    } else {
+        store_name::check(env, config)?;
     }
     let group_settings =
         given.extra.enable_failover.then(|| GroupSettings::load_into(env, &mut in_effect)).transpose()?;

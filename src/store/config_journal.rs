@@ -65,12 +65,37 @@ impl ConfigJournal {
         content: Option<ContentId>,
         len_max: u64,
     ) -> io::Result<(ConfigJournal, Vec<Change>)> {
+        let (mut journal, changes, is_stale) = ConfigJournal::load(disk, config, content, len_max)?;
+        if is_stale {
+            // The config file may get the content again that these blocks apply to.
+            journal.forget();
+        }
+        Ok((journal, changes))
+    }
+
+    /// The changes that [`ConfigJournal::open`] would return. Writes nothing.
+    pub(crate) fn changes(
+        disk: Arc<dyn Disk>,
+        config: &Path,
+        content: Option<ContentId>,
+        len_max: u64,
+    ) -> io::Result<Vec<Change>> {
+        ConfigJournal::load(disk, config, content, len_max).map(|(_, changes, _)| changes)
+    }
+
+    /// Reads the journal and its changes, and says whether it has only blocks of another version.
+    fn load(
+        disk: Arc<dyn Disk>,
+        config: &Path,
+        content: Option<ContentId>,
+        len_max: u64,
+    ) -> io::Result<(ConfigJournal, Vec<Change>, bool)> {
         let mut path = config.as_os_str().to_owned();
         path.push(".changes");
         let mut journal =
             ConfigJournal { disk, path: path.into(), file: None, end: 0, follows: None, canaries: Canaries::default() };
         let bytes = journal.read(len_max)?;
-        let Some(content) = content else { return Ok((journal, Vec::new())) };
+        let Some(content) = content else { return Ok((journal, Vec::new(), false)) };
         let mut changes = Vec::new();
         let mut rest = bytes.as_slice();
         while let Some((block, len)) = first_block(rest).filter(|(block, _)| block.follows == content) {
@@ -79,11 +104,8 @@ impl ConfigJournal {
             journal.end += len as u64;
         }
         journal.follows = (journal.end > 0).then_some(content);
-        if journal.is_empty() && !bytes.is_empty() {
-            // The config file may get the content again that these blocks apply to.
-            journal.forget();
-        }
-        Ok((journal, changes))
+        let is_stale = journal.is_empty() && !bytes.is_empty();
+        Ok((journal, changes, is_stale))
     }
 
     /// Enables the simulator's planted bugs in this journal.

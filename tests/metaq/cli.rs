@@ -24,6 +24,7 @@ mod looking;
 pub mod missed;
 mod moving;
 mod nameservers;
+mod naming;
 mod operating;
 mod pausing;
 mod peers;

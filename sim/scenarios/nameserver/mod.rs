@@ -7,6 +7,7 @@ pub(crate) mod nameservers;
 mod pretender;
 mod route_changes;
 mod route_model;
+mod second_store;
 pub(crate) mod shared_name;
 pub(crate) mod silences;
 mod whole_routes;
@@ -23,6 +24,7 @@ pub const SUBJECT: Subject = Subject {
         (lockstep::MODEL, 6),
         (route_changes::CHANGES, 6),
         (goodbyes::GOODBYES, 2),
+        (second_store::SECOND_STORE, 2),
         (shared_name::SHARED_NAME, 1),
     ],
 };

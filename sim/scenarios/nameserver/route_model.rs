@@ -85,10 +85,15 @@ impl RouteModel {
             own.heard_at = now;
             return Some(Registered { master: master(group), ..Registered::default() });
         }
+        let is_promoted = new.id == 0 && group.members.values().any(|member| member.address == new.address);
         group.members.retain(|id, member| *id == new.id || member.address != new.address);
         let rival = group.members.get(&new.id).filter(|holder| holder.address != new.address);
         if let Some(rival) = rival.filter(|rival| rival.version.state_version > new.version.state_version) {
             return Some(Registered { outranked_by: Some(rival.address), ..Registered::default() });
+        }
+        let is_peer = |rival: &Member| rival.version.state_version == new.version.state_version;
+        if !is_promoted && rival.is_some_and(|rival| is_peer(rival) && rival.connection != connection) {
+            return None;
         }
         let displaced = rival.map(|rival| rival.address);
         group.zone = new.zone;

@@ -7,11 +7,13 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 
-use super::Saved;
+use super::{LEN_MAX, Saved};
 use crate::env::{Canary, Env, Threshold};
 use crate::proto::body::config_files::ConfigFile as Content;
 use crate::proto::body::{DataVersion, from_slice, to_vec};
+use crate::store::config_file::ConfigFile;
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
+use crate::store::paths;
 
 /// The journal size above which the file of a small table is rewritten.
 const JOURNAL_LEN_MIN: usize = 1 << 20;
@@ -70,7 +72,33 @@ pub(super) struct Journal {
     len_min: u64,
 }
 
+fn replay<T: Journaled>(content: &mut T::Content, changes: Vec<Change>) -> Result<()> {
+    for change in changes {
+        match change {
+            (name, Some(version)) if name == VERSION => T::set_data_version(content, from_slice(&version)?),
+            change => T::replay(content, change)?,
+        }
+    }
+    Ok(())
+}
+
 impl Saved {
+    /// The table that [`Saved::open_journaled`] would load. Writes nothing, so the store need not be locked.
+    pub(crate) fn read_journaled<T: Journaled>(env: &Env, root: &Path) -> Result<T::Content> {
+        let path = paths::config_dir(root).join(T::Content::NAME);
+        let mut id = None;
+        let (_, loaded) = ConfigFile::open(Arc::clone(&env.disk), path.clone(), LEN_MAX, |bytes| {
+            id = Some(ContentId::of(bytes));
+            T::Content::parse(bytes)
+        })?;
+        let mut content = loaded.into_value().unwrap_or_default();
+        let unreadable = || format!("cannot read the changes of {}", path.display());
+        let changes =
+            ConfigJournal::changes(Arc::clone(&env.disk), &path, id, JOURNAL_LEN_MAX).with_context(unreadable)?;
+        replay::<T>(&mut content, changes).with_context(unreadable)?;
+        Ok(content)
+    }
+
     /// Loads a table's file and replays its journal.
     ///
     /// # Errors
@@ -84,14 +112,7 @@ impl Saved {
         if env.canary(T::FORGETS) {
             changes.clear();
         }
-        for change in changes {
-            match change {
-                (name, Some(version)) if name == VERSION => {
-                    T::set_data_version(&mut content, from_slice(&version).with_context(unreadable)?);
-                }
-                change => T::replay(&mut content, change).with_context(unreadable)?,
-            }
-        }
+        replay::<T>(&mut content, changes).with_context(unreadable)?;
         let file = file.with_canaries(env.canaries());
         let entries_min = env.threshold(Threshold::JournalEntries, T::JOURNAL_FROM);
         let len_min = env.threshold(Threshold::JournalBytes, JOURNAL_LEN_MIN) as u64;

@@ -233,6 +233,7 @@ pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     if let Some(Ok(known)) = &known {
         rows.retain(|row| row.name.as_ref().is_none_or(|name| !known.retired.contains(name) || survey.has(name)));
         rows.extend(roster::rows(known, &rows));
+        rows.extend(key_lists::at_unknown_brokers(cluster, known, &survey.all).await);
         rows.extend(leaving::rows(cluster, known).await);
         rows.extend(standbys::of_cluster(known));
     }

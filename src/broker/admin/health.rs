@@ -28,6 +28,8 @@ pub(crate) const PAUSED_TOPICS: &str = "pausedTopics";
 pub(crate) const TOPICS_WITH_UNUSED_QUEUES: &str = "topicsWithUnusedQueues";
 /// The first few topics that have more write queues than read queues here.
 pub(crate) const TOPICS_WITH_UNREAD_QUEUES: &str = "topicsWithUnreadQueues";
+/// The first few other brokers at which topics have key queues, each with one such topic: `BROKER:TOPIC;BROKER:TOPIC`.
+pub(crate) const KEY_BROKERS: &str = "keyQueueBrokers";
 
 /// The `flushDiskType` in effect. Releases whose default is `ASYNC_FLUSH` do not report it.
 pub(crate) const FLUSH_DISK_TYPE: &str = "flushDiskType";

@@ -1,9 +1,11 @@
 //! An operator pauses an ordered topic to change which queues its ordering keys map to. This module keeps a paused
 //! topic unwritable, and reports such changes that were left unfinished.
 
+use std::collections::BTreeMap;
+
 use super::TopicTable;
 use crate::broker::BrokerError;
-use crate::broker::admin::health::{PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
+use crate::broker::admin::health::{KEY_BROKERS, PAUSED_TOPICS, TOPICS_WITH_UNREAD_QUEUES, TOPICS_WITH_UNUSED_QUEUES};
 use crate::proto::body::TopicConfig;
 use crate::proto::body::permission::is_writable;
 use crate::proto::key_pause::{self, Pause};
@@ -30,7 +32,8 @@ impl TopicTable {
     }
 
     /// The entries of GET_BROKER_RUNTIME_INFO that list three kinds of topics: paused ones, those with write queues at
-    /// `broker` to which no ordering key maps, and those with more write queues than read queues.
+    /// `broker` to which no ordering key maps, and those with more write queues than read queues. Another entry lists the
+    /// other brokers that have key queues.
     pub(crate) fn key_findings(&self, broker: &str) -> Vec<(String, String)> {
         let entry = |key: &str, applies: &dyn Fn(&TopicConfig) -> bool| {
             let topics = self.iter().map(|topic| topic.config()).filter(|topic| applies(topic));
@@ -40,7 +43,20 @@ impl TopicTable {
         let paused = entry(PAUSED_TOPICS, &is_paused);
         let unused = entry(TOPICS_WITH_UNUSED_QUEUES, &|topic: &TopicConfig| has_unused_queues(topic, broker));
         let unread = entry(TOPICS_WITH_UNREAD_QUEUES, &has_unread_queues);
-        paused.into_iter().chain(unused).chain(unread).collect()
+        paused.into_iter().chain(unused).chain(unread).chain(self.key_brokers(broker)).collect()
+    }
+
+    fn key_brokers(&self, own: &str) -> Option<(String, String)> {
+        let mut brokers = BTreeMap::new();
+        for topic in self.iter().map(|topic| topic.config()) {
+            for broker in key_queues::of(topic).unwrap_or_default().into_keys() {
+                if broker != own && brokers.len() < NAMED_MAX {
+                    brokers.entry(broker).or_insert(&topic.topic_name);
+                }
+            }
+        }
+        let pairs = Vec::from_iter(brokers.iter().map(|(broker, topic)| format!("{broker}:{topic}")));
+        (!pairs.is_empty()).then(|| (KEY_BROKERS.to_owned(), pairs.join(";")))
     }
 }
 

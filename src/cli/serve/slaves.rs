@@ -1,7 +1,7 @@
 //! `metaq up --slaves`: the members of one replica group in one process.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -12,8 +12,8 @@ use super::{own_brokers, settings};
 use crate::actors::state::KnownGroup;
 use crate::admin::failure::UsageError;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
-use crate::env::{Env, Listener, Retry};
-use crate::server::BrokerHandle;
+use crate::env::{Env, Listener, Retry, real};
+use crate::server::{BrokerHandle, store_name};
 
 /// How long `up` waits for its slaves.
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
@@ -55,13 +55,18 @@ pub fn member_config(
     has_peers: bool,
 ) -> Result<BrokerSettings> {
     let data = member_data(args, id);
-    let mut config = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
+    let mut config = BrokerConfig::default();
     if !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
     let mut settings = settings::member(config, &data, sets, has_peers)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
+    if config.broker_name.is_empty() {
+        // The slaves' stores are in a folder of the first store, and have its name.
+        let first = if id == 0 { Path::new(&config.store_path_root_dir) } else { &args.data };
+        config.broker_name = store_name::kept_or(&real::env(), first, store_name::DEFAULT)?;
+    }
     config.listen_port = member_port(address.port(), id)?;
     settings.extra.advertised_port = member_port(settings.extra.advertised_port, id)?;
     settings.extra.outside_address = with_port(&settings.extra.outside_address, |port| member_port(port, id))?;

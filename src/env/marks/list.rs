@@ -226,6 +226,7 @@ pub const MARKS: &[&str] = &[
     "a late goodbye was left out",
     "a silent broker expired",
     "a broker took another one's place",
+    "a second broker of one name and id was refused",
     "a broker could not register",
     "controllers without files met the members of an earlier group",
     "a voter that had lost entries was told to draw a new id",

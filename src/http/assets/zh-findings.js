@@ -250,6 +250,7 @@ export const FINDINGS = new Map([
   ["no controller leads a majority, as far as {0} knows; if this lasts, it cannot reach {1}, which this command reaches: " +
     "check the network between them, and ask there with -n",
     "据 {0} 所知，没有控制器获得多数派支持；若持续如此，说明它连不上 {1}，而本命令可以连上：请检查它们之间的网络，并用 -n 向后者查询"],
+  ["{0} follows the leader {1}, which does not respond to this command", "{0} 跟随领导者 {1}，但后者未响应本命令"],
   ["the controller {0}", "控制器 {0}"],
   ["the controllers", "控制器"],
   ["a request to the controllers failed; repeat the check", "向控制器发出的请求失败，请重新检查"],
@@ -351,6 +352,8 @@ export const FINDINGS = new Map([
   ["this slave", "该从节点"],
   ["the NameServers differ in the key queues of {0}: set them with {1}, or clear them with {2}",
     "各 NameServer 上 {0} 的顺序队列列表不一致：用 {1} 设置，或用 {2} 清除"],
+  ["topic {0} has key queues at {1}, which no NameServer knows, so sends to them fail: start that broker, or move the keys with {2}",
+    "主题 {0} 的顺序队列位于 {1}，但没有任何 NameServer 知道它，发往这些队列的消息会失败：请启动该 Broker，或用 {2} 迁移这些键"],
   ["the key queues of {0} override its entry in ORDER_TOPIC_CONFIG: set both with {1}",
     "{0} 自身的顺序队列列表覆盖了 ORDER_TOPIC_CONFIG 中的配置：用 {1} 同时设置两者"],
   ["the NameServers differ in a key of their KV config: set it with {0}, or remove it with {1}",

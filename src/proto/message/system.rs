@@ -123,7 +123,7 @@ pub(crate) fn is_internal_topic(topic: &str) -> bool {
 /// The prefix of a system topic whose name ends in its cluster's name.
 const REVIVE_PREFIX: &str = "rmq_sys_REVIVE_LOG_";
 /// The prefix of a system topic whose name ends in its broker's name.
-const MEMBER_PREFIX: &str = "rmq_sys_SYNC_BROKER_MEMBER_";
+pub(crate) const MEMBER_PREFIX: &str = "rmq_sys_SYNC_BROKER_MEMBER_";
 
 /// The name of the cluster or the broker in the name of a system topic of RocketMQ 5.
 #[cfg(feature = "operations")]

@@ -75,18 +75,6 @@ async fn a_nameservers_settings_are_kept_too() {
     assert!(std::fs::read_to_string(&file).unwrap().starts_with("# ours\n"));
 }
 
-#[tokio::test]
-async fn a_broker_that_takes_anothers_place_is_noticed_by_both_sides() {
-    let mut first = Server::start();
-    let second = first.start_broker("second", &["--set", "brokerName=broker-a"]);
-    second.process.wait_for("this broker replaced another with the same brokerName");
-    first
-        .process
-        .line_with("registered with this brokerName and id; if both brokers run, give each its own brokerName");
-    second.stop();
-    first.stop();
-}
-
 /// Anybody can open connections and send rubbish; that must not fill the log.
 #[tokio::test]
 async fn malformed_connections_are_logged_once_and_counted() {

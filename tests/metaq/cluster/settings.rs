@@ -15,24 +15,26 @@ async fn update(client: &Client, text: &str) -> Command {
     client.ask(update_settings(text)).await
 }
 
-/// What counts at the next start is shown, and does not count before: a broker that registers under another name than
-/// its topics and locks have is two brokers.
+/// What counts at the next start is shown, and does not count before.
 #[tokio::test]
 async fn a_setting_for_the_next_start_is_kept_and_does_not_count_yet() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    let answer = update(&client, "brokerName=other\nmaxMessageSize=100\nnoSuchKey=1\nlistenProt=3\n").await;
-    let remark = "restart required for: brokerName; ignored: unknown setting `noSuchKey`; ignored: unknown setting \
+    let answer = update(&client, "brokerClusterName=other\nmaxMessageSize=100\nnoSuchKey=1\nlistenProt=3\n").await;
+    let remark = "restart required for: brokerClusterName; ignored: unknown setting `noSuchKey`; ignored: unknown setting \
                   `listenProt`, did you mean `listenPort`?";
     assert_eq!((answer.code, answer.remark.as_deref()), (0, Some(remark)));
     let shown = client.settings().await;
-    assert!(shown.contains("brokerName=other\n") && shown.contains("maxMessageSize=100\n"), "{shown}");
+    assert!(shown.contains("brokerClusterName=other\n") && shown.contains("maxMessageSize=100\n"), "{shown}");
     let settings = broker.handle().shared().settings();
-    assert_eq!((settings.config.broker_name.as_str(), settings.config.max_message_size), ("broker-a", 100));
+    assert_eq!(
+        (settings.config.broker_cluster_name.as_str(), settings.config.max_message_size),
+        ("DefaultCluster", 100)
+    );
     assert_eq!(client.ask(send_command("Orders", &"x".repeat(101), &[])).await.code, 13);
 
     let file = settings.config.settings_path();
-    assert_eq!(std::fs::read_to_string(&file).unwrap(), "brokerName=other\nmaxMessageSize=100\n");
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), "brokerClusterName=other\nmaxMessageSize=100\n");
     for (text, code) in [("traceOn=false\nbrokerConfigPath=/x", 16), ("traceOn=false\nmaxMessageSize=many", 1)] {
         assert_eq!(update(&client, text).await.code, code);
     }
@@ -40,7 +42,7 @@ async fn a_setting_for_the_next_start_is_kept_and_does_not_count_yet() {
     let answers = join_all(many.map(|text| async { update(&client, &{ text }).await.code })).await;
     assert_eq!(answers, [0; 20]);
     let text = std::fs::read_to_string(&file).unwrap();
-    assert_eq!(text, "brokerName=other\nmaxMessageSize=100\nfileReservedTime=20\nsyncFlushTimeout=20\n");
+    assert_eq!(text, "brokerClusterName=other\nmaxMessageSize=100\nfileReservedTime=20\nsyncFlushTimeout=20\n");
 }
 
 /// Settings that cannot be saved do not count either: after a restart they would be gone.

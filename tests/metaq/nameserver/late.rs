@@ -17,7 +17,7 @@ fn interleavings(left: usize, right: usize) -> Vec<Vec<bool>> {
 #[test]
 fn the_old_masters_goodbye_leaves_the_new_master_alone() {
     let old = Broker::new("a", 0, "old:1");
-    let new = Broker::new("a", 0, "new:1");
+    let new = Broker::new("a", 0, "new:1").in_epoch(1);
     for goodbye_on in [1, 2, 3] {
         let mut world = world();
         world.register(1, &old);

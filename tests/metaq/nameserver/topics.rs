@@ -99,11 +99,49 @@ fn n5_of_two_masters_the_later_epoch_wins() {
     world.close(2);
     assert_eq!(world.shown("T"), "a[0=a:1]:4/6");
     world.register(2, &second.clone().in_epoch(5));
-    assert_eq!(world.shown("T"), "a[0=a:2]:8/6", "of equal epochs the later word counts");
+    assert_eq!(world.shown("T"), "a[0=a:1]:4/6", "of equal epochs the first stays");
     world.register(2, &second.in_epoch(6));
     world.register(1, &first);
     world.unregister(1, &Broker::new("a", 0, "a:1"));
     assert_eq!(world.shown("T"), "a[0=a:2]:8/6");
+}
+
+#[test]
+fn a_name_and_id_stay_with_their_broker_until_its_connection_closes_or_it_expires() {
+    let leavings: [fn(&mut World); 2] = [|world| world.close(1), |world| world.pass(120_001)];
+    for (id, leave) in [0, 1].into_iter().flat_map(|id| leavings.map(|leave| (id, leave))) {
+        let mut world = world();
+        let second = Broker::new("a", id, "a:2").with("T", 8);
+        world.register(1, &Broker::new("a", id, "a:1"));
+        let before = world.shown("T");
+
+        let refusal = world.register(2, &second);
+        assert_eq!(refusal.code, response::SYSTEM_ERROR);
+        assert!(refusal.remark.unwrap().contains("the broker at a:1"));
+        assert_eq!(world.shown("T"), before);
+        assert_eq!(world.register(1, &Broker::new("a", id, "a:1")).code, response::SUCCESS);
+
+        leave(&mut world);
+        assert_eq!(world.register(2, &second).code, response::SUCCESS);
+        assert!(world.shown("T").starts_with(&format!("a[{id}=a:2]:8")));
+    }
+}
+
+#[test]
+fn a_restart_a_promotion_and_an_election_wait_for_no_silent_holder() {
+    let successors = [
+        Broker::new("a", 0, "a:1"),
+        Broker::new("a", 0, "a:2"),
+        Broker::new("a", 0, "a:3").in_epoch(1),
+        Broker::new("a", 1, "a:3").saying("failover", "true"),
+    ];
+    for successor in successors {
+        let mut world = world();
+        world.register(1, &Broker::new("a", 0, "a:1"));
+        world.register(2, &Broker::new("a", 1, "a:2"));
+        assert_eq!(world.register(3, &successor).code, response::SUCCESS);
+        assert!(world.shown("T").contains(&format!("{}={}", successor.id, successor.address)));
+    }
 }
 
 #[test]

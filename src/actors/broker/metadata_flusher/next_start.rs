@@ -42,20 +42,20 @@ fn refusal(update: &Update, Conflict { keys, reason }: Conflict) -> SetError {
     SetError::bad_value(&key, &value, reason)
 }
 
-/// Refuses a change of `key` that the store or the controllers forbid for a member of a failover group.
+/// Refuses a change of `key` that the store or the controllers forbid.
 fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(), String> {
     let running = node.settings();
     let cluster = &running.config.broker_cluster_name;
     match key {
+        "brokerName" if next.config.broker_name != running.config.broker_name => {
+            Err("a store belongs to its replica group; another name needs a folder of its own".to_owned())
+        }
         _ if node.member().is_none() => Ok(()),
         "enableFailover" if !next.extra.enable_failover => {
             Err("the store of a member opens only with failover; leave that mode with `metaq broker manual`".to_owned())
         }
         "brokerClusterName" if next.config.broker_cluster_name != *cluster => {
             Err(format!("the controllers have this replica group in the cluster {cluster}, and refuse another name"))
-        }
-        "brokerName" if next.config.broker_name != running.config.broker_name => {
-            Err("a member's store belongs to its replica group; another group needs a folder of its own".to_owned())
         }
         _ => Ok(()),
     }

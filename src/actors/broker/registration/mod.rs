@@ -19,7 +19,7 @@ mod request;
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -31,7 +31,7 @@ use self::request::{Notice, Refused, reach, register_on, report_fenced, unregist
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
-use crate::actors::state::{Node, Tables};
+use crate::actors::state::{Node, Tables, lock};
 use crate::env::{Clock, LogLimit, Millis, Pinned, only_name, spawn};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
@@ -185,6 +185,8 @@ struct NameServer {
     again: bool,
     /// Whether the last attempt failed. Only the first of a run of failures is logged as a warning.
     failing: bool,
+    /// The last refusal that was logged. A run of failures may begin with another cause.
+    refusal: Arc<Mutex<String>>,
     /// The last attempt timed out, so no change waits for this NameServer while another one responds.
     is_silent: bool,
     /// When the last attempt began, and when the next is due if that one failed.
@@ -453,12 +455,14 @@ impl State {
         nameserver.retry_at = None;
         let known = nameserver.accepted.take();
         let was_failing = nameserver.failing;
+        let refusal = Arc::clone(&nameserver.refusal);
         let repairs = std::mem::take(&mut nameserver.repairs);
         let myself = myself.clone();
         let change = self.change;
         spawn(async move {
             let failed = |connection, error: anyhow::Error| {
-                match error.is::<Refused>() && !was_failing {
+                let is_new = || std::mem::replace(&mut *lock(&refusal), error.to_string()) != error.to_string();
+                match error.is::<Refused>() && (is_new() || !was_failing) {
                     true => tracing::warn!(nameserver = address, "a registration was {error}"),
                     false => {
                         tracing::debug!(nameserver = address, error = format!("{error:#}"), "a registration failed")
@@ -549,8 +553,7 @@ impl State {
         }
     }
 
-    /// Warns if this registration replaced another broker with the same name and id. Two such brokers keep replacing
-    /// each other, and clients reach them by turns. A broker that has only moved to another address warns once.
+    /// Warns if this registration replaced another broker with the same name and id.
     fn warn_if_displaced(&mut self, accepted: Option<&Accepted>) {
         let Some(other) = accepted.and_then(|accepted| accepted.displaced.as_ref()) else { return };
         if self.displaced_warnings.pass(other.clone(), self.node.now()).is_some() {

@@ -1,4 +1,5 @@
-//! Compares the key queues in the NameServers' routes with each other, and with their entries in `ORDER_TOPIC_CONFIG`.
+//! Compares the key queues in the NameServers' routes with each other, with their entries in `ORDER_TOPIC_CONFIG`, and
+//! with the brokers that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +7,11 @@ use futures::future::{join_all, try_join_all};
 
 use super::{HealthCheck, State};
 use crate::admin::Cluster;
+use crate::admin::brokers::Broker;
 use crate::admin::text::{Sentence, Value, sentence, words};
+use crate::broker::admin::health::KEY_BROKERS;
+use crate::client::KnownGroups;
+use crate::maps::CollectMap;
 use crate::proto::key_queues::{KeyQueues, parse};
 use crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
@@ -33,6 +38,31 @@ pub async fn find(cluster: &Cluster) -> Vec<HealthCheck> {
         Some(HealthCheck::new("cluster", None, "-", (State::Warning, what)))
     };
     join_all(topics.into_iter().take(TOPICS_MAX).map(check)).await.into_iter().flatten().collect()
+}
+
+/// Fails for each broker name that has key queues, and that no NameServer knows. A known name that is down has its own row.
+pub async fn at_unknown_brokers(cluster: &Cluster, known: &KnownGroups, all: &[Broker]) -> Vec<HealthCheck> {
+    let lists = all.iter().filter(|broker| broker.id == 0).filter_map(|master| master.text(KEY_BROKERS));
+    let named = lists.flat_map(|list| list.split(';')).filter_map(|pair| pair.split_once(':'));
+    let mut unknown = named.filter(|(broker, _)| !known.roster.contains_key(*broker)).collect_map();
+    if unknown.is_empty() {
+        return Vec::new();
+    }
+    // The roster lacks the brokers outside this command's scope.
+    let registered = cluster.admin.all_clusters().await.unwrap_or_default().broker_addr_table;
+    unknown.retain(|broker, _| !registered.contains_key(*broker));
+    let row = |(broker, topic): (&str, &str)| {
+        let fix = cluster.command(&words!("topic order {} --fix BROKER:N --ordered ignore", topic));
+        let what = sentence!(
+            "topic {0} has key queues at {1}, which no NameServer knows, so sends to them fail: start that broker, or \
+             move the keys with {2}",
+            topic,
+            broker,
+            Value::command(&fix)
+        );
+        HealthCheck::new("cluster", None, "-", (State::Failed, what))
+    };
+    unknown.into_iter().map(row).collect()
 }
 
 /// The topic's entry, if all NameServers have the same.

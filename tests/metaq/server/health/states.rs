@@ -156,7 +156,7 @@ async fn two_masters_of_one_name_fail_until_one_stops() {
     let cluster = Server::start_nameserver(&[]);
     let first = start_broker(&cluster, "").await;
     let second = start_broker(&cluster, "").await;
-    let shown = health_says(&cluster, &first.address().to_string(), "second master of this name").await;
+    let shown = health_says(&cluster, &second.address().to_string(), "second master of this name").await;
     assert_eq!(shown, failed());
     first.stop().await;
     assert_eq!(health_says(&cluster, &second.address().to_string(), "disk").await, ok());
