@@ -8,7 +8,7 @@ Kubernetes 1.37 stops all old pods at once that have been ready for less than `m
 
 {{- /* A rollback runs the hooks as they were rendered for its target. The revision of a restore has one pod: its Job fails, with the reason as the host's name. */}}
 {{- $args := ternary (list "cluster" "may-stop" "(refused: a rollback to the restore would stop two pods)") $mayStop .Values.restore }}
-{{- $secret := ternary (include "metaq.secret" .) "" .Values.secure.enabled }}
+{{- $secret := ternary (include "metaq.secret" .) "" (.Values.secure.enabled | default false) }}
 {{- include "metaq.check" (dict "root" . "name" "rollback" "hook" "pre-rollback" "args" $args "steady" true "secret" $secret) }}
 
 {{- /* Without a ready pod there is nothing to protect, as after a wrong image tag in the installation. */}}
