@@ -18,7 +18,8 @@ pub(super) enum Record {
     /// A half message as its producer sent it.
     Half { message: Message, offset: u64, queue: i32, immunity_ms: Option<i64> },
     /// The copy of a half message that the broker writes for a back-check, or to move it to the end of its queue.
-    Check { message: Message, offset: u64, count: u32 },
+    /// `send` is the offset of the half message that the producer sent.
+    Check { message: Message, offset: u64, count: u32, send: u64 },
     /// The message in its real topic.
     Commit { message: Message, queue: i32 },
     /// Its copy in `TRANS_CHECK_MAX_TIME_TOPIC`.
@@ -42,6 +43,8 @@ pub(super) struct Transaction {
     pub queue: i32,
     pub first_half: u64,
     pub newest_half: u64,
+    /// The offset of its latest half message from the producer.
+    pub latest_send: u64,
     /// The offset of its first copy that counts no back-check at all.
     pub moved_to: Option<u64>,
     /// A start may read from the retried half message on, and then counts from 1 again.
@@ -61,7 +64,8 @@ pub(super) struct Account {
     checks_max: u32,
     /// The newest transaction of each message, as an index into `transactions`.
     by_message: BTreeMap<Message, usize>,
-    by_half: BTreeMap<u64, usize>,
+    /// The transaction of each half message, and the offset of its send.
+    by_half: BTreeMap<u64, (usize, u64)>,
     /// For each op, the highest offset that it names.
     ops: Vec<u64>,
 }
@@ -84,9 +88,9 @@ impl Account {
                     let new = Transaction { message, prepared_at: at, immunity_ms, queue, ..Transaction::default() };
                     self.transactions.push(Transaction { first_half: offset, ..new });
                 }
-                self.add_half(message, offset);
+                self.add_half(message, offset, offset);
             }
-            Record::Check { message, offset, count } => {
+            Record::Check { message, offset, count, send } => {
                 let transaction = self.undecided(message, "a back-check")?;
                 let before = transaction.count();
                 // A back-check that could not be sent is repeated under its number.
@@ -100,7 +104,7 @@ impl Account {
                 } else {
                     transaction.checks.push((at, count));
                 }
-                self.add_half(message, offset);
+                self.add_half(message, offset, send);
             }
             Record::Commit { message, queue } => {
                 let transaction = self.undecided(message, "a commit")?;
@@ -119,8 +123,12 @@ impl Account {
                 }
             }
             Record::Op { named } => {
-                for index in named.iter().filter_map(|half| self.by_half.get(half)) {
-                    self.transactions[*index].ended_at.get_or_insert(at);
+                for (index, send) in named.iter().filter_map(|half| self.by_half.get(half)) {
+                    let transaction = &mut self.transactions[*index];
+                    // A rollback leaves a later send open.
+                    if transaction.is_committed || transaction.is_given_up || *send == transaction.latest_send {
+                        transaction.ended_at.get_or_insert(at);
+                    }
                 }
                 self.ops.push(named.into_iter().max().unwrap_or(0));
             }
@@ -166,10 +174,14 @@ impl Account {
         }
     }
 
-    fn add_half(&mut self, message: Message, offset: u64) {
+    fn add_half(&mut self, message: Message, offset: u64, send: u64) {
         let index = self.by_message[&message];
-        self.transactions[index].newest_half = offset;
-        self.by_half.insert(offset, index);
+        let transaction = &mut self.transactions[index];
+        if send >= transaction.latest_send {
+            transaction.latest_send = send;
+            transaction.newest_half = offset;
+        }
+        self.by_half.insert(offset, (index, send));
     }
 
     /// The transaction for which the log has `what`.
@@ -185,18 +197,21 @@ impl Account {
 mod tests {
     use super::*;
 
-    /// Records of one message: `h` half, a digit a back-check, `c` commit, `q` commit to another queue, `g` given up, `o` op.
+    /// Records of one message: `h` half, a digit a back-check, `c` commit, `q` commit to another queue, `g` given up, `o` op,
+    /// `r` the op of the first half alone.
     fn account(records: &str) -> Result<Account, Violation> {
         let mut account = Account::new(2);
         let message = 7;
         for letter in records.chars() {
             let offset = account.ends().0;
+            let send = account.of(message).map_or(0, |it| it.latest_send);
             let record = match letter {
                 'h' => Record::Half { message, offset, queue: 0, immunity_ms: None },
                 'c' | 'q' => Record::Commit { message, queue: i32::from(letter == 'q') },
                 'g' => Record::GivenUp { message },
                 'o' => Record::Op { named: vec![offset - 1] },
-                digit => Record::Check { message, offset, count: digit.to_digit(10).unwrap() },
+                'r' => Record::Op { named: vec![0] },
+                digit => Record::Check { message, offset, count: digit.to_digit(10).unwrap(), send },
             };
             account.add(0, record)?;
         }
@@ -211,7 +226,7 @@ mod tests {
         {
             assert!(account(bad).is_err(), "{bad}");
         }
-        for good in ["hco", "ho", "hh1co", "hh01co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
+        for good in ["hco", "ho", "hhrco", "hh1co", "hh01co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
             assert_eq!(account(good).unwrap().open().count(), 0, "{good}");
         }
     }

@@ -75,7 +75,7 @@ const NEVER_GIVEN_UP: &str = "an undecided transaction stays open";
 const REFUSED: &str = "transaction requests get the documented response";
 const ABANDONED: &str = "abandoned";
 /// Where the broker may crash.
-const STEPS: [&str; 4] = ["sent twice", "full", "given up", "resumed"];
+const STEPS: [&str; 5] = ["sent twice", "rolled back", "full", "given up", "resumed"];
 
 struct Script {
     cluster: Cluster,
@@ -87,6 +87,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let mut script = Script::start(&world, &plan).await;
     script.first_decision_stands().await?;
     script.retried_half_is_one_transaction().await?;
+    script.send_after_a_rollback_is_committed().await?;
     script.immunity_ends().await?;
     script.limits().await?;
     script.deleted_topic().await?;
@@ -163,6 +164,34 @@ impl Script {
         }
         self.expect("a rollback by the other half", other.end(ROLLBACK), ILLEGAL_OPERATION).await?;
         self.has_commits(&first, 1)
+    }
+
+    /// A producer rolls back with a one-way request, and at once sends the same message again. Either may be stored first.
+    async fn send_after_a_rollback_is_committed(&mut self) -> Verdict {
+        // De-duplication takes the second send for a retry of the first.
+        if self.cluster.config.deduplication_window_ms > 0 {
+            return self.step("rolled back").await;
+        }
+        for is_late in [false, false, true] {
+            let first = self.prepare(None).await?;
+            let message = first.message;
+            let second = if is_late {
+                let second = self.prepare_as(message, None).await?;
+                self.expect("a rollback behind the next send", first.end(ROLLBACK), SUCCESS).await?;
+                self.step("rolled back").await?;
+                second
+            } else {
+                let mut requests = [first.end(ROLLBACK), half(message, 1, None, &mut Stream::new(message, "half"))];
+                let mut answers = [None, None];
+                let _ = self.remote.call_all(&mut requests, &mut answers, Duration::from_secs(3)).await;
+                let second = answers[1].as_ref().and_then(|answer| prepared(message, answer));
+                second.ok_or_else(|| Violation::new(REFUSED, format!("{message} was not stored again")))?
+            };
+            self.expect("a commit of the send that was rolled back", first.end(COMMIT), ILLEGAL_OPERATION).await?;
+            self.expect("a commit of the next send", second.end(COMMIT), SUCCESS).await?;
+            self.has_commits(&second, 1)?;
+        }
+        Ok(())
     }
 
     async fn immunity_ends(&mut self) -> Verdict {

@@ -77,7 +77,8 @@ fn record_of(view: &RecordView<'_>) -> Option<Record> {
     let number = |name| properties::find(&text, name).and_then(|value| value.parse::<i64>().ok());
     match &*topic {
         TRANS_HALF_TOPIC if number(properties::TRANSACTION_PREPARED_QUEUE_OFFSET).is_some() => {
-            Some(Record::Check { message, offset, count: number(properties::TRANSACTION_CHECK_TIMES)? as u32 })
+            let send = number(properties::TRANSACTION_PREPARED_QUEUE_OFFSET)? as u64;
+            Some(Record::Check { message, offset, count: number(properties::TRANSACTION_CHECK_TIMES)? as u32, send })
         }
         TRANS_HALF_TOPIC => {
             let immunity_ms = number(properties::CHECK_IMMUNITY_TIME_IN_SECONDS).map(|seconds| seconds * 1_000);

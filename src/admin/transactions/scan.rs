@@ -10,10 +10,10 @@ use anyhow::Result;
 use crate::admin::Cluster;
 use crate::admin::messages::merge::{Merge, weight};
 use crate::admin::messages::range::Range;
-use crate::broker::transaction::{TransactionId, named_by_op, transaction_of};
+use crate::broker::transaction::{OP_FLAG_ROLLBACK, TransactionId, named_by_op, transaction_of};
 use crate::client::{Error, MessageQueue, Received};
 use crate::proto::message::record::body_crc;
-use crate::proto::message::system;
+use crate::proto::message::{properties, system};
 
 /// The approximate memory kept for each scanned transaction and each decision.
 const ENTRY_BYTES: usize = 64;
@@ -75,16 +75,21 @@ fn id_of(message: &Received) -> Option<TransactionId> {
     Some(transaction_of(&message.properties)?.with_body(body_crc(&message.body)))
 }
 
+/// The offset at which the producer's send was stored. A rewritten half message names it.
+fn send_of(half: &Received) -> i64 {
+    properties::find_number(&half.properties, properties::TRANSACTION_PREPARED_QUEUE_OFFSET).unwrap_or(half.offset)
+}
+
 /// The state of one transaction, according to the half messages scanned so far.
 enum ScanState {
     /// Still open, with its newest half message.
     Open(Box<Received>),
-    /// Decided by the op record at this log position. A later half message with the same id begins a new transaction.
+    /// Decided up to this log position. A later half message with the same id begins a new transaction.
     Decided(i64),
 }
 
 /// The newest half message of each open transaction. A transaction is decided if an op record names any of its half
-/// messages.
+/// messages, except that a rollback leaves later sends open.
 async fn undecided(
     cluster: &Cluster,
     is_selected: impl Fn(&Received) -> bool,
@@ -99,6 +104,9 @@ async fn undecided(
             continue;
         }
         let key = (half.queue.broker_name.clone(), id);
+        if matches!(scan_states.get(&key), Some(ScanState::Open(open)) if send_of(open) > send_of(&half)) {
+            continue;
+        }
         let own = decisions.get(&key.0).and_then(|decisions| decisions.get(&half.offset)).copied();
         let earlier = match scan_states.remove(&key) {
             Some(ScanState::Decided(at)) => (at > half.physical_offset).then_some(at),
@@ -125,14 +133,16 @@ async fn undecided(
     Ok(newest)
 }
 
-/// The log position of the first op record that names each half message, by broker and the half message's offset.
+/// The log position up to which the first op record that names a half message decides its transaction, by broker and
+/// the half message's offset. It is the record's own, or 0 for a rollback, which decides only what it names.
 async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i64>>> {
     let mut decisions: BTreeMap<String, BTreeMap<i64, i64>> = BTreeMap::new();
     let mut ops = read(cluster, system::TRANS_OP_HALF_TOPIC, true).await?;
     while let Some(op) = ops.next().await? {
         let of_broker = decisions.entry(op.queue.broker_name.clone()).or_default();
+        let reach = if op.flag == OP_FLAG_ROLLBACK { 0 } else { op.physical_offset };
         for half in named_by_op(&op.body) {
-            of_broker.entry(half.0 as i64).or_insert(op.physical_offset);
+            of_broker.entry(half.0 as i64).or_insert(reach);
         }
         cluster.limits.check(decisions.values().map(BTreeMap::len).sum::<usize>() * ENTRY_BYTES)?;
     }

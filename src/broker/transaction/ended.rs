@@ -80,8 +80,10 @@ impl Ended {
     }
 
     /// If the transaction `id` was ended by a record after the log position `position`, returns the queue offset of its
-    /// last half message. Returns `None` otherwise, or if the transaction is not remembered.
+    /// last half message. Returns `None` otherwise, or if the transaction is not remembered. A rollback reaches only the
+    /// half messages that its op record lists.
     pub(super) fn reaches(&self, id: &TransactionId, position: PhysicalOffset) -> Option<QueueOffset> {
-        self.decisions.get(id).filter(|end| position < end.position).map(|end| *end.halves.end())
+        let end = self.decisions.get(id)?;
+        (position < end.position && end.decision != Decision::Rollback).then(|| *end.halves.end())
     }
 }

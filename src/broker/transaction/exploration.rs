@@ -1,7 +1,7 @@
 //! An exhaustive test of every order of events for one transactional message, with crashes between any two records. A
 //! list models the commit log, and the ledger is built and used as the `TransactionChecker` does it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
 
 use super::*;
@@ -10,8 +10,7 @@ use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The length of the explored event sequences.
 const DEPTH: usize = 8;
-/// How often the message may be sent. A second send is a client's retry, or a new transaction if the first one has
-/// ended.
+/// How often the message may be sent. A second send is a client's retry, or a new transaction.
 const SENDS_MAX: usize = 2;
 const RULES: CheckRules =
     CheckRules { timeout_ms: 0, patience: super::Patience::Limited { checks_max: 2, age_max_ms: u64::MAX } };
@@ -26,6 +25,8 @@ enum Event {
         decision: Decision,
         newest: bool,
     },
+    /// The first half message is rolled back, and the message is sent again just before the op record is stored.
+    RollbackOvertaken,
     /// A round of back-checks. `has_producer`: a producer is connected. `sent`: the message is sent again during the round.
     Round {
         has_producer: bool,
@@ -41,8 +42,9 @@ enum Event {
     },
 }
 
-const EVENTS: [Event; 13] = [
+const EVENTS: [Event; 14] = [
     Event::Send,
+    Event::RollbackOvertaken,
     Event::End { decision: Decision::Commit, newest: false },
     Event::End { decision: Decision::Rollback, newest: false },
     Event::End { decision: Decision::Commit, newest: true },
@@ -57,13 +59,13 @@ const EVENTS: [Event; 13] = [
     Event::Crash { lost: 2 },
 ];
 
-/// A record of the log. Transactions are numbered here; they all have the same id.
+/// A record of the log. Each send is a numbered transaction here; they all have the same id.
 #[derive(Clone, Debug)]
 enum Record {
     Half { transaction: usize, offset: u64, first: Option<QueueOffset>, checks: u32 },
     Committed { transaction: usize },
-    GivenUp { transaction: usize },
-    Op { offset: u64, named: Vec<QueueOffset> },
+    GivenUp,
+    Op { offset: u64, named: Vec<QueueOffset>, is_rollback: bool },
 }
 
 #[derive(Clone, Debug)]
@@ -103,14 +105,27 @@ impl World {
         self.log.iter().filter(|record| matches!(record, Record::Op { .. })).count() as u64
     }
 
-    /// Whether the log says that a transaction has ended.
-    fn has_ended(&self, number: usize) -> bool {
-        let mine: Vec<u64> = self.halves().filter(|half| half.2 == number).map(|half| half.1).collect();
-        self.log.iter().any(|record| match record {
-            Record::Committed { transaction } => *transaction == number,
-            Record::Op { named, .. } => named.iter().any(|half| mine.contains(&half.0)),
-            _ => false,
+    /// The records that follow a transaction's send.
+    fn records_after(&self, number: usize) -> &[Record] {
+        self.halves().find(|half| half.2 == number).map_or(&[], |half| &self.log[half.0..])
+    }
+
+    /// The record that has ended a transaction. A commit ends all sends before it, and a rollback those up to its own.
+    fn ending(&self, number: usize) -> Option<&Record> {
+        self.records_after(number).iter().find(|record| match record {
+            Record::Committed { .. } | Record::Op { is_rollback: false, .. } => true,
+            Record::Op { named, .. } => self.newest_among(named) >= Some(number),
+            Record::Half { .. } | Record::GivenUp => false,
         })
+    }
+
+    /// The newest transaction to which one of the half messages belongs.
+    fn newest_among(&self, halves: &[QueueOffset]) -> Option<usize> {
+        self.halves().filter(|half| halves.contains(&QueueOffset(half.1))).map(|half| half.2).max()
+    }
+
+    fn has_ended(&self, number: usize) -> bool {
+        self.ending(number).is_some()
     }
 
     /// Writes records as one unit, unless the disk refuses.
@@ -131,7 +146,9 @@ impl World {
     fn store_missing_ops(&mut self) {
         let named = self.ledger.owed();
         let number = self.next_op();
-        if !named.is_empty() && self.write(vec![Record::Op { offset: number, named: named.clone() }]) {
+        if !named.is_empty()
+            && self.write(vec![Record::Op { offset: number, named: named.clone(), is_rollback: false }])
+        {
             self.ledger.on_paid(QueueOffset(number), &named);
         }
     }
@@ -141,7 +158,8 @@ impl World {
         let mut world = self.clone();
         match event {
             Event::Send => world.send().then_some(())?,
-            Event::End { decision, newest } => world.end(decision, newest)?,
+            Event::End { decision, newest } => world.end(decision, newest, false)?,
+            Event::RollbackOvertaken => world.end(Decision::Rollback, false, true)?,
             Event::Round { has_producer, sent } => world.round(has_producer, sent),
             Event::Refuse => world.refusing = true,
             Event::Save => {
@@ -158,10 +176,8 @@ impl World {
         if sent == SENDS_MAX {
             return false;
         }
-        let newest = self.halves().next_back().map_or(0, |half| half.2);
-        let transaction = newest + usize::from(self.has_ended(newest));
         let offset = self.halves().count() as u64;
-        self.write(vec![Record::Half { transaction, offset, first: None, checks: 0 }]);
+        self.write(vec![Record::Half { transaction: sent, offset, first: None, checks: 0 }]);
         true
     }
 
@@ -177,7 +193,7 @@ impl World {
         self.ledger.on_read_to(QueueOffset(self.halves().count() as u64));
     }
 
-    fn end(&mut self, decision: Decision, newest: bool) -> Option<()> {
+    fn end(&mut self, decision: Decision, newest: bool, is_overtaken: bool) -> Option<()> {
         let named = if newest { self.halves().next_back() } else { self.halves().next() };
         let (_, offset, transaction) = named?;
         let offset = QueueOffset(offset);
@@ -185,11 +201,21 @@ impl World {
         match self.ledger.on_end(&End { id: id(), offset, from_check: newest }, NOW) {
             Verdict::Decide(half) => {
                 assert!(!self.has_ended(transaction), "a transaction that has ended is decided again");
-                let op = Record::Op { offset: self.next_op(), named: self.ledger.op_of(half) };
+                if is_overtaken {
+                    self.send().then_some(())?;
+                }
                 let number = self.next_op();
-                let committed = (decision == Decision::Commit).then_some(Record::Committed { transaction });
-                if self.write(committed.into_iter().chain([op]).collect()) {
-                    self.ledger.on_ended(half, decision, self.last(number));
+                if decision == Decision::Rollback {
+                    let named = self.ledger.rollback_op_of(half, offset);
+                    assert_eq!(self.newest_among(&named), Some(transaction), "a rollback ends another send");
+                    if self.write(vec![Record::Op { offset: number, named: named.clone(), is_rollback: true }]) {
+                        self.ledger.on_rolled_back(half, &named, self.last(number));
+                    }
+                } else {
+                    let op = Record::Op { offset: number, named: self.ledger.op_of(half), is_rollback: false };
+                    if self.write(vec![Record::Committed { transaction }, op]) {
+                        self.ledger.on_ended(half, decision, self.last(number));
+                    }
                 }
             }
             Verdict::Ended(decided) => self.check_ended(transaction, decided),
@@ -201,14 +227,14 @@ impl World {
     /// Checks a `Verdict::Ended` against the log. It may be wrong only for an old half message of an open transaction
     /// that has a newer one: a crash makes the ledger forget the old one.
     fn check_ended(&self, transaction: usize, decided: Option<Decision>) {
-        let committed = self.log.iter().any(|r| matches!(r, Record::Committed { transaction: t } if *t == transaction));
-        let given_up = self.log.iter().any(|r| matches!(r, Record::GivenUp { transaction: t } if *t == transaction));
+        let committed = matches!(self.ending(transaction), Some(Record::Committed { .. }));
+        let given_up = self.records_after(transaction).iter().any(|record| matches!(record, Record::GivenUp));
         match decided {
             Some(Decision::Commit) => assert!(committed, "said to be committed"),
             Some(Decision::GivenUp) => assert!(given_up, "said to be given up"),
             Some(Decision::Rollback) => assert!(!committed && self.has_ended(transaction), "said to be rolled back"),
             None => {
-                let halves = self.halves().filter(|half| half.2 == transaction).count();
+                let halves = self.halves().count();
                 assert!(self.has_ended(transaction) || halves > 1, "the only half of an open transaction is refused");
             }
         }
@@ -226,15 +252,15 @@ impl World {
             match due.kind {
                 DueKind::GiveUp => {
                     let number = self.next_op();
-                    let op = Record::Op { offset: number, named: self.ledger.op_of(due.half) };
-                    if self.write(vec![Record::GivenUp { transaction }, op]) {
+                    let op = Record::Op { offset: number, named: self.ledger.op_of(due.half), is_rollback: false };
+                    if self.write(vec![Record::GivenUp, op]) {
                         self.ledger.on_ended(due.half, Decision::GivenUp, self.last(number));
                     }
                 }
                 DueKind::Ask if has_producer => {
                     let offset = self.halves().count() as u64;
                     let position = self.log.len();
-                    let first = Some(self.ledger.first_of(due.half));
+                    let first = Some(self.ledger.send_of(due.half));
                     let checks = self.ledger.checks_of(due.half) + 1;
                     if self.write(vec![Record::Half { transaction, offset, first, checks }]) {
                         let position = PhysicalOffset(position as u64);
@@ -259,7 +285,9 @@ impl World {
                 Record::Half { offset, first, checks, .. } if *offset >= self.saved.half.0 => {
                     ledger.on_half(half(*offset, position, *first, *checks));
                 }
-                Record::Op { offset, named } if *offset >= self.saved.op.0 => ledger.on_op(QueueOffset(*offset), named),
+                Record::Op { offset, named, is_rollback } if *offset >= self.saved.op.0 => {
+                    ledger.on_op(QueueOffset(*offset), named, *is_rollback)
+                }
                 _ => {}
             }
         }
@@ -274,26 +302,15 @@ impl World {
 
     /// Asserts the invariants that hold in every state.
     fn check(&self) {
-        let mut ends: BTreeMap<usize, Vec<Decision>> = BTreeMap::new();
+        let mut committed = BTreeSet::new();
         for record in &self.log {
-            match record {
-                Record::Committed { transaction } => ends.entry(*transaction).or_default().push(Decision::Commit),
-                Record::GivenUp { transaction } => ends.entry(*transaction).or_default().push(Decision::GivenUp),
-                _ => {}
-            }
-        }
-        for (transaction, ends) in &ends {
-            let commits = ends.iter().filter(|end| **end == Decision::Commit).count();
-            assert!(commits <= 1, "transaction {transaction} is committed {commits} times");
-            if let Some(given_up) = ends.iter().position(|end| *end == Decision::GivenUp) {
-                // A crash may lose the op record of a given-up transaction, which can then still be decided.
-                let op_lost = ends.len() > given_up + 1;
-                assert!(!op_lost || commits <= 1);
+            if let Record::Committed { transaction } = record {
+                assert!(committed.insert(transaction), "transaction {transaction} is committed twice");
             }
         }
         let mut read = self.clone();
         read.follow();
-        let newest = self.halves().next_back().map(|half| half.2);
+        let newest = self.halves().map(|half| half.2).max();
         let open = newest.is_some_and(|newest| !self.has_ended(newest));
         assert_eq!(read.ledger.is_open(&id()), open, "the account and the log disagree");
         let mut ledger = self.ledger.clone();

@@ -55,7 +55,7 @@ pub struct Half {
     pub id: TransactionId,
     /// The message's location.
     pub place: Place,
-    /// The offset of the transaction's first half message, if this one is a rewritten copy.
+    /// The offset of the half message that the producer sent, if this one is a rewritten copy of it.
     pub first: Option<QueueOffset>,
     /// The number of back-checks so far.
     pub checks: u32,
@@ -80,7 +80,7 @@ pub struct End {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The transaction is open, and its current half message has this offset. Store the decision, then call
-    /// [`HalfLedger::on_ended`].
+    /// [`HalfLedger::on_ended`] or [`HalfLedger::on_rolled_back`].
     Decide(QueueOffset),
     /// The transaction has already ended, with this outcome if it is still remembered.
     Ended(Option<Decision>),
@@ -144,7 +144,8 @@ pub enum Patience {
     },
 }
 
-/// The open transactions. Each is keyed by the queue offset of its *current* half message, which is its newest.
+/// The open transactions. Each is keyed by the queue offset of its *current* half message: its latest send, or the
+/// newest copy of that.
 #[derive(Clone, Debug, Default)]
 pub struct HalfLedger {
     open: BTreeMap<QueueOffset, Open>,
@@ -178,18 +179,35 @@ struct Open {
     id: TransactionId,
     /// The transaction's first half message. A lower offset belongs to an earlier transaction with the same id.
     first: QueueOffset,
-    /// The half messages that the op record has to list, the newest last.
-    halves: Vec<Place>,
+    /// The half messages that the op record has to list, the current one last.
+    halves: Vec<OpenHalf>,
     immunity_ms: Option<u64>,
     checks: u32,
     since: Millis,
     attendance: Attendance,
 }
 
+/// A half message of an open transaction.
+#[derive(Clone, Copy, Debug)]
+struct OpenHalf {
+    /// The offset at which the producer's send was stored. It differs from `place` for a rewritten copy.
+    send: QueueOffset,
+    place: Place,
+}
+
 impl Open {
     /// The log position of the current half message.
     fn position(&self) -> PhysicalOffset {
-        self.halves.last().map_or(PhysicalOffset(0), |newest| newest.position)
+        self.halves.last().map_or(PhysicalOffset(0), |current| current.place.position)
+    }
+
+    fn send_of(&self, offset: QueueOffset) -> Option<QueueOffset> {
+        self.halves.iter().find(|half| half.place.offset == offset).map(|half| half.send)
+    }
+
+    /// The highest offset of a half message. A copy of an earlier send can lie behind the current one.
+    fn last(&self) -> QueueOffset {
+        self.halves.iter().map(|half| half.place.offset).max().unwrap_or(self.first)
     }
 }
 
@@ -230,7 +248,8 @@ impl HalfLedger {
     /// Records the next half message of the queue. Usually it opens a transaction.
     ///
     /// If the transaction is already open, the message is a retried send or a rewritten copy, and becomes its current
-    /// half message. If the message precedes the record that ended its transaction, it only needs an op record.
+    /// half message. If the message precedes the record that committed or gave up its transaction, it only needs
+    /// an op record.
     pub fn on_half(&mut self, half: Half) {
         let Half { id, place, first, checks, immunity_ms, since } = half;
         self.next = self.next.max(QueueOffset(place.offset.0 + 1));
@@ -243,12 +262,22 @@ impl HalfLedger {
             return;
         }
         let open = known.and_then(|known| self.open.remove(&known));
-        let mut open = open.unwrap_or_else(|| {
-            let first = first.unwrap_or(place.offset).min(place.offset);
-            Open { id, first, halves: Vec::new(), immunity_ms, checks, since, attendance: Attendance::default() }
+        let send = first.unwrap_or(place.offset).min(place.offset);
+        let mut open = open.unwrap_or_else(|| Open {
+            id,
+            first: send,
+            halves: Vec::new(),
+            immunity_ms,
+            checks,
+            since,
+            attendance: Attendance::default(),
         });
+        if first.is_none() {
+            // A new local transaction may have begun, and an early back-check would roll it back.
+            open.since = since;
+        }
         open.checks = open.checks.max(checks);
-        self.set_current_half(open, place);
+        self.add_half(open, OpenHalf { send, place });
     }
 
     /// Whether the transaction has ended recently, by a record below the log position `confirmed`.
@@ -263,8 +292,8 @@ impl HalfLedger {
         let Some((half, open)) = known.filter(|(_, open)| open.first <= end.offset) else {
             return ended(self.ended.decision(&end.id, end.offset));
         };
-        if end.offset > half {
-            return Verdict::Unknown;
+        if end.offset > half && !self.halves.contains_key(&end.offset) {
+            return ended(self.ended.decision(&end.id, end.offset));
         }
         if end.offset < half && self.canaries.has(Canary::HalvesApart) {
             return Verdict::Decide(end.offset);
@@ -278,12 +307,19 @@ impl HalfLedger {
 
     /// The half messages that the op record has to list, for the transaction whose current half message is `half`.
     pub fn op_of(&self, half: QueueOffset) -> Vec<QueueOffset> {
-        self.open.get(&half).map_or(Vec::new(), |open| open.halves.iter().map(|half| half.offset).collect())
+        self.open.get(&half).map_or(Vec::new(), |open| open.halves.iter().map(|half| half.place.offset).collect())
     }
 
-    /// The first half message of the transaction whose current one is `half`.
-    pub fn first_of(&self, half: QueueOffset) -> QueueOffset {
-        self.open.get(&half).map_or(half, |open| open.first)
+    /// Like [`HalfLedger::op_of`], for a rollback that names the half message `named`. Later sends are left out.
+    pub fn rollback_op_of(&self, half: QueueOffset, named: QueueOffset) -> Vec<QueueOffset> {
+        let Some(open) = self.open.get(&half) else { return Vec::new() };
+        let send = open.send_of(named).unwrap_or(named);
+        open.halves.iter().take_while(|half| half.send <= send).map(|half| half.place.offset).collect()
+    }
+
+    /// The offset of the latest send of the transaction whose current half message is `half`.
+    pub fn send_of(&self, half: QueueOffset) -> QueueOffset {
+        self.open.get(&half).and_then(|open| open.send_of(half)).unwrap_or(half)
     }
 
     /// The number of back-checks of the transaction whose current half message is `half`.
@@ -293,19 +329,33 @@ impl HalfLedger {
 
     /// Closes a transaction once its decision is stored. `op` locates the op record that lists [`HalfLedger::op_of`].
     pub fn on_ended(&mut self, half: QueueOffset, decision: Decision, op: Place) {
+        let last = self.open.get(&half).map_or(half, Open::last);
         if let Some(open) = self.remove(half) {
-            self.ended.remember(open.id, decision, open.first..=half, op.position);
+            self.ended.remember(open.id, decision, open.first..=last, op.position);
         }
-        self.on_op_stored(op.offset, half);
+        self.on_op_stored(op.offset, last);
+    }
+
+    /// Ends the half messages `listed`, from [`HalfLedger::rollback_op_of`], once the op record at `op` lists them. The
+    /// transaction whose current half message is `half` stays open if it has a later send.
+    pub fn on_rolled_back(&mut self, half: QueueOffset, listed: &[QueueOffset], op: Place) {
+        let last = listed.iter().copied().max().unwrap_or(half);
+        if let Some(open) = self.open.get(&half) {
+            self.ended.remember(open.id.clone(), Decision::Rollback, open.first..=last, op.position);
+        }
+        listed.iter().for_each(|half| self.remove_sends_up_to(*half));
+        // The progress may have passed the listed half messages already, and must not go back.
+        self.on_op_stored(op.offset, last.max(half));
     }
 
     /// Records that `half` was rewritten at `place`, which becomes the current half message. `is_back_check` counts a
     /// back-check. The read offset stays, because unread half messages may precede `place`.
     pub fn on_put_again(&mut self, half: QueueOffset, place: Place, is_back_check: bool) {
         self.ahead.insert(place.offset);
+        let send = self.send_of(half);
         let Some(mut open) = self.open.remove(&half) else { return };
         open.checks = open.checks.saturating_add(u32::from(is_back_check));
-        self.set_current_half(open, place);
+        self.add_half(open, OpenHalf { send, place });
     }
 
     /// Undoes the count of a back-check that could not be sent.
@@ -356,10 +406,13 @@ impl HalfLedger {
         self.open.range(range).filter_map(due).take(limit).collect()
     }
 
-    /// During recovery: closes the transactions of the half messages that an op record lists.
-    pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset]) {
+    /// During recovery: closes the transactions of the half messages that an op record lists. A rollback leaves their
+    /// later sends open.
+    pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset], is_rollback: bool) {
         for half in named {
-            if let Some(transaction) = self.halves.get(half).copied() {
+            if is_rollback {
+                self.remove_sends_up_to(*half);
+            } else if let Some(transaction) = self.halves.get(half).copied() {
                 self.remove(transaction);
             }
         }
@@ -377,15 +430,16 @@ impl HalfLedger {
         prepared: PhysicalOffset,
         position: PhysicalOffset,
     ) -> bool {
-        let by_half = |open: &Open| open.halves.iter().any(|half| half.position == prepared);
+        let by_half = |open: &Open| open.halves.iter().any(|half| half.place.position == prepared);
         let half = id.and_then(|id| self.ids.get(id)).copied();
         let half = half.or_else(|| self.open.iter().find(|(_, open)| by_half(open)).map(|(half, _)| *half));
         let Some(half) = half.filter(|half| self.open.get(half).is_some_and(|open| open.position() < position)) else {
             return false;
         };
         let Some(open) = self.remove(half) else { return false };
-        self.owed.extend(open.halves.iter().map(|half| (half.offset, half.offset)));
-        self.ended.remember(open.id, Decision::Commit, open.first..=half, position);
+        self.owed.extend(open.halves.iter().map(|half| (half.place.offset, half.place.offset)));
+        let halves = open.first..=open.last();
+        self.ended.remember(open.id, Decision::Commit, halves, position);
         true
     }
 
@@ -443,18 +497,19 @@ impl HalfLedger {
         self.unread += 1;
     }
 
-    /// Adds the half message at `place` to a transaction. It becomes the current one, unless a newer copy was written
-    /// before this one was read.
-    fn set_current_half(&mut self, mut open: Open, place: Place) {
+    /// Adds a half message to a transaction. It becomes the current one, unless it is the copy of an earlier send. So
+    /// the progress never passes the latest send, which a rollback may leave open.
+    fn add_half(&mut self, mut open: Open, added: OpenHalf) {
         if open.halves.len() >= HALVES_NAMED_MAX {
             // The op record need not list the oldest: recovery groups half messages by their transaction's id.
-            self.halves.remove(&open.halves.remove(0).offset);
+            self.halves.remove(&open.halves.remove(0).place.offset);
         }
-        let at = open.halves.partition_point(|known| known.offset < place.offset);
-        open.halves.insert(at, place);
-        let half = open.halves.last().map_or(place.offset, |newest| newest.offset);
+        let at =
+            open.halves.partition_point(|known| (known.send, known.place.offset) < (added.send, added.place.offset));
+        open.halves.insert(at, added);
+        let half = open.halves.last().unwrap_or(&added).place.offset;
         open.halves.iter().for_each(|known| {
-            self.halves.insert(known.offset, half);
+            self.halves.insert(known.place.offset, half);
         });
         if open.checks >= OVERDUE_CHECKS {
             self.overdue.insert(open.id.clone());
@@ -468,10 +523,27 @@ impl HalfLedger {
         self.open.insert(half, open);
     }
 
+    /// Removes the send to which the half message `named` belongs, its transaction's earlier sends, and their copies.
+    fn remove_sends_up_to(&mut self, named: QueueOffset) {
+        let Some(half) = self.halves.get(&named).copied() else { return };
+        let Some(open) = self.open.get_mut(&half) else { return };
+        let send = open.send_of(named).unwrap_or(named);
+        let ended = open.halves.partition_point(|known| known.send <= send);
+        let Some(later) = open.halves.get(ended) else {
+            self.remove(half);
+            return;
+        };
+        crate::sometimes!("a rollback left a later send open");
+        open.first = later.send;
+        for known in open.halves.drain(..ended) {
+            self.halves.remove(&known.place.offset);
+        }
+    }
+
     fn remove(&mut self, half: QueueOffset) -> Option<Open> {
         let open = self.open.remove(&half)?;
         open.halves.iter().for_each(|known| {
-            self.halves.remove(&known.offset);
+            self.halves.remove(&known.place.offset);
         });
         if self.ids.get(&open.id) == Some(&half) {
             self.ids.remove(&open.id);

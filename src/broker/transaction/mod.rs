@@ -9,13 +9,16 @@
 //! | send | the half message | open |
 //! | back-check | a copy of the half message, with the new count of checks | open |
 //! | commit | the message in its real topic, and an op record | ended |
-//! | rollback | an op record | ended |
+//! | rollback | an op record | ended, unless the message was sent again after the half message that it names |
 //! | too many back-checks, or too old | a copy in `TRANS_CHECK_MAX_TIME_TOPIC`, and an op record | ended (given up) |
 //! | commit or rollback after the end | nothing; a conflicting one is refused and logged | unchanged |
 //!
 //! RocketMQ's broker does not remember outcomes. There, a repeated commit writes a second message, and a decision that
 //! races with a back-check ends one half message while its copy stays open (apache/rocketmq #8158, #10199). Here a
 //! [`TransactionId`] identifies a transaction however many half messages it has, and the first decision is final.
+//!
+//! A producer may roll back and at once send the same message again. Its rollback is one-way, so the second half
+//! message can be stored first. A rollback therefore ends only the *send* that it names, the earlier ones, and their copies.
 //!
 //! The [`HalfLedger`] is rebuilt from the log. A committed message and its op record are adjacent there, so a crash
 //! separates at most one such pair. That message is then the log's last record, and recovery looks for it.
@@ -34,5 +37,6 @@ pub use ledger::{
     CheckRules, Due, DueKind, End, Half, HalfLedger, Patience, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
 };
 pub use records::{
-    HalfError, HalfFacts, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits, transaction_of,
+    HalfError, HalfFacts, OP_FLAG_ROLLBACK, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits,
+    transaction_of,
 };

@@ -9,13 +9,15 @@ use crate::proto::message::{RecordView, system};
 pub const OP_PROPERTIES: &str = "WAIT\u{1}true\u{2}TAGS\u{1}d\u{2}";
 /// The tag of an op record.
 pub const OP_TAG: &str = "d";
+/// The flag of a rollback's op record, which leaves later sends of its transaction open. Other op records have 0.
+pub const OP_FLAG_ROLLBACK: i32 = 1;
 
 /// The transaction's state as stored in a half message's properties.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HalfFacts {
     /// The transaction that the message belongs to.
     pub id: TransactionId,
-    /// The offset of the transaction's first half message, if this one is a rewritten copy.
+    /// The offset of the half message that the producer sent, if this one is a rewritten copy of it.
     pub first: Option<QueueOffset>,
     /// The number of back-checks so far.
     pub checks: u32,
@@ -79,7 +81,7 @@ pub fn named_by_op(body: &[u8]) -> Vec<QueueOffset> {
     text.split(',').filter_map(|number| number.trim().parse().ok()).map(QueueOffset).collect()
 }
 
-/// The properties to set in a rewritten half message: the number of back-checks, and the first half message's offset.
+/// The properties to set in a rewritten half message: the number of back-checks, and the original's offset.
 pub fn put_again_edits<'e>(checks: &'e str, first: &'e str) -> [Edit<'e>; 2] {
     [
         Edit::Set(properties::TRANSACTION_CHECK_TIMES, checks),

@@ -155,7 +155,7 @@ fn only_back_checks_that_were_sent_count() {
     assert_eq!(due_at(&ledger, 1_000_000), [(15, DueKind::GiveUp)]);
     ledger.on_not_asked(QueueOffset(15));
     assert_eq!((ledger.checks_of(QueueOffset(15)), due_at(&ledger, 1_000_000)), (14, vec![(15, DueKind::Ask)]));
-    assert_eq!(ledger.first_of(QueueOffset(15)), QueueOffset(0));
+    assert_eq!(ledger.send_of(QueueOffset(15)), QueueOffset(0));
 }
 
 #[test]
@@ -255,4 +255,22 @@ fn a_decision_may_name_the_original_after_recovery_from_a_rewritten_half_message
     ledger.on_half(Half { first: Some(QueueOffset(2)), ..half("a", 5, 0) });
     assert_eq!(ledger.on_end(&end("a", 2), Millis(0)), Verdict::Decide(QueueOffset(5)));
     assert_eq!(ledger.on_end(&end("a", 1), Millis(0)), Verdict::Ended(None), "an earlier transaction with this id");
+}
+
+#[test]
+fn a_message_that_is_sent_again_gets_its_own_time_before_a_back_check() {
+    let mut ledger = ledger();
+    ledger.on_half(half("a", 0, 0));
+    ledger.on_half(half("a", 1, 5_000));
+    assert_eq!((due_at(&ledger, 10_999), due_at(&ledger, 11_000)), (vec![], vec![(1, DueKind::Ask)]));
+}
+
+#[test]
+fn the_rollback_of_an_earlier_send_does_not_take_the_progress_back() {
+    let mut ledger = ledger();
+    (0..2).for_each(|offset| ledger.on_half(half("a", offset, 0)));
+    assert_eq!(ledger.progress().half, QueueOffset(1));
+    let listed = ledger.rollback_op_of(QueueOffset(1), QueueOffset(0));
+    ledger.on_rolled_back(QueueOffset(1), &listed, op(0));
+    assert_eq!((listed, ledger.progress().half), (vec![QueueOffset(0)], QueueOffset(1)));
 }

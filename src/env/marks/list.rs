@@ -357,6 +357,7 @@ pub const MARKS: &[&str] = &[
     "a crash took the op of a committed message",
     "a decision was repeated before the first was durable",
     "a decision contradicted the one that stands",
+    "a rollback left a later send open",
     "two decisions of a transaction met in one append",
     "a producer decided after its immunity time",
     "a commit into a deleted topic was refused",

@@ -3,6 +3,7 @@
 use metaq::client::{Client, LocalTransaction, Message};
 use metaq::env::real;
 
+use crate::cluster::transactions::{ROLLBACK, end, send_half};
 use crate::support::Server;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,4 +64,17 @@ async fn a_half_message_of_a_deleted_topic_stays_out_of_a_new_one() {
     producer.send(Message::new("Orders", "new"), |_| async { LocalTransaction::Commit }).await.unwrap();
     server.until("tail Orders --format {body}", |ran| ran.out == "new\n");
     client.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_send_that_a_rollback_has_left_open_is_listed() {
+    let server = Server::start();
+    server.done("topic create Orders -q 1");
+    let client = server.client().await;
+    let first = send_half(&client, "a", "K1").await;
+    send_half(&client, "a", "K1").await;
+    assert_eq!(end(&client, &first, ROLLBACK).await.0, 0);
+    assert_eq!(server.json("txn list")[0]["id"], "K1");
+    server.done("txn rollback K1 --yes");
+    assert_eq!(server.json("txn list"), serde_json::json!([]));
 }

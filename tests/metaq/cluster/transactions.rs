@@ -121,6 +121,25 @@ async fn a_rolled_back_half_message_is_never_seen() {
     assert_eq!(all(&client, "Orders").await.len(), 1);
 }
 
+/// A producer's rollback is one-way, so its next attempt with the same message can overtake it.
+#[tokio::test]
+async fn a_message_that_is_sent_again_outlives_the_rollback_of_its_first_send() {
+    for restarts in [false, true] {
+        let mut broker = Broker::start("").await;
+        let client = broker.client().await;
+        let first = send_half(&client, "a", "K1").await;
+        let second = send_half(&client, "a", "K1").await;
+        assert_eq!(end(&client, &first, ROLLBACK).await.0, 0);
+        if restarts {
+            broker = broker.restarted().await;
+        }
+        let client = broker.client().await;
+        assert_eq!(end(&client, &first, COMMIT).await.0, 604);
+        assert_eq!(end(&client, &second, COMMIT).await.0, 0);
+        assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
+    }
+}
+
 /// The records are those of an Apache broker: names of topics and properties, flags, offsets.
 #[tokio::test]
 async fn half_op_and_committed_records_are_apaches() {

@@ -248,7 +248,7 @@ impl State {
     ) -> Result<Option<usize>, Unmoved> {
         let Some(ledger) = &self.ledger else { return Ok(None) };
         let checks = ledger.checks_of(half).saturating_add(u32::from(counts)).to_string();
-        let first = ledger.first_of(half).0.to_string();
+        let first = ledger.send_of(half).0.to_string();
         let text = with_receipt(record, &self.node.settings().config.broker_name);
         let edits = put_again_edits(&checks, &first);
         let tags_code = properties::find(&text, properties::TAGS).map_or(0, hash::tags_code);
@@ -276,7 +276,7 @@ impl State {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, tags_code)?;
         }
         let named = self.ledger.as_ref().map_or(Vec::new(), |ledger| ledger.op_of(half));
-        let op = self.push_op(batch, group, &named).inspect_err(|_| {
+        let op = self.push_op(batch, group, &named, 0).inspect_err(|_| {
             batch.bytes.truncate(bytes);
             batch.items.truncate(items);
         })?;

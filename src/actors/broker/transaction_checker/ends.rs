@@ -8,7 +8,9 @@ use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::store_failure;
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{DueMessage, real_destination};
-use crate::broker::transaction::{Decision, End, Place, TransactionId, Verdict, half_of, transaction_of};
+use crate::broker::transaction::{
+    Decision, End, OP_FLAG_ROLLBACK, Place, TransactionId, Verdict, half_of, transaction_of,
+};
 use crate::broker::{BrokerError, Effect, Report};
 use crate::env::{Canary, Threshold, debug_invariant};
 use crate::proto::grpc::handles::with_receipt;
@@ -33,6 +35,8 @@ struct Writes {
 struct Write {
     /// The current half message and the outcome of the transaction that ends; `None` for a resume.
     ends: Option<(QueueOffset, Decision)>,
+    /// The half messages that the op record lists.
+    listed: Vec<QueueOffset>,
     /// The index in the batch of the op record or, for a resume, of the new half message.
     item: usize,
     /// For a commit: the index of the committed message, and the statistics of its topic.
@@ -153,9 +157,12 @@ impl State {
             // name.
             return Err(BrokerError::TopicNotExist { topic: end.id.real_topic().to_owned() });
         }
-        let mut op = ledger.op_of(half);
-        if op.is_empty() {
-            op.push(half);
+        let (mut listed, flag) = match decision {
+            Decision::Rollback => (ledger.rollback_op_of(half, end.offset), OP_FLAG_ROLLBACK),
+            _ => (ledger.op_of(half), 0),
+        };
+        if listed.is_empty() {
+            listed.push(end.offset);
         }
         let bytes = writes.batch.bytes.len();
         let items = writes.batch.items.len();
@@ -167,13 +174,13 @@ impl State {
             _ => Ok(None),
         };
         let unit = unit.and_then(|counters| {
-            let op = self.push_op(&mut writes.batch, group, &op).map_err(not_written)?;
+            let op = self.push_op(&mut writes.batch, group, &listed, flag).map_err(not_written)?;
             Ok((counters, op))
         });
         match unit {
             Ok((counters, item)) => {
                 let committed = counters.map(|counters| (items, counters));
-                writes.ends.push(Write { ends: Some((half, decision)), item, committed });
+                writes.ends.push(Write { ends: Some((half, decision)), listed, item, committed });
                 Ok(Prepared::Written)
             }
             Err(error) => {
@@ -280,7 +287,7 @@ impl State {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, record, tags_code)
                 .map_err(not_written)?;
         }
-        writes.ends.push(Write { ends: None, item: batch.items.len() - 1, committed: None });
+        writes.ends.push(Write { ends: None, listed: Vec::new(), item: batch.items.len() - 1, committed: None });
         Ok(Prepared::Written)
     }
 
@@ -303,7 +310,11 @@ impl State {
                     ledger.id_of(half).is_some(),
                     "INV-TXN-1: a decision is stored about an ended transaction"
                 );
-                ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
+                let op = Place { offset: stored.queue_offset, position: stored.physical };
+                match decision {
+                    Decision::Rollback => ledger.on_rolled_back(half, &write.listed, op),
+                    _ => ledger.on_ended(half, decision, op),
+                }
                 // Update the shared count of open transactions before responding, or the limit `halfMessagesMax` might
                 // refuse the producer's next half message.
                 self.half_messages.publish(ledger);

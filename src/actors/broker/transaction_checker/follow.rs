@@ -8,7 +8,9 @@ use super::{State, Unmoved};
 use crate::actors::broker::restore;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::delay::real_destination;
-use crate::broker::transaction::{Half, HalfLedger, Place, Progress, half_of, named_by_op, transaction_of};
+use crate::broker::transaction::{
+    Half, HalfLedger, OP_FLAG_ROLLBACK, Place, Progress, half_of, named_by_op, transaction_of,
+};
 use crate::broker::{Effect, Report};
 use crate::env::{Canary, Millis, Threshold};
 use crate::proto::message::{sys_flag, system};
@@ -29,6 +31,7 @@ struct Op {
     offset: QueueOffset,
     position: PhysicalOffset,
     named: Vec<QueueOffset>,
+    is_rollback: bool,
 }
 
 impl State {
@@ -95,7 +98,7 @@ impl State {
         for named in missing.chunks(HALVES_PER_OP_MAX) {
             let mut batch = AppendBatch::default();
             let group = batch.next_group();
-            let Ok(item) = self.push_op(&mut batch, group, named) else { return };
+            let Ok(item) = self.push_op(&mut batch, group, named, 0) else { return };
             let outcome = self.append(batch).await.stored(item);
             if let (Ok(stored), Some(ledger)) = (&outcome, &mut self.ledger) {
                 ledger.on_paid(stored.queue_offset, named);
@@ -132,11 +135,11 @@ fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> R
     let to = halves.stored_end();
     let end = each_half(node, log, &halves, from.half..to, &mut skipped, &mut |read| {
         while ops.front().is_some_and(|op| op.position < read.half.place.position) {
-            ops.pop_front().iter().for_each(|op| ledger.on_op(op.offset, &op.named));
+            ops.pop_front().iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback));
         }
         ledger.on_half(with_age(node, read, None));
     })?;
-    ops.iter().for_each(|op| ledger.on_op(op.offset, &op.named));
+    ops.iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback));
     ledger.on_read_to(end);
     tables.submit(skipped);
     Ok(ledger)
@@ -221,7 +224,13 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
         for (offset, entry) in entries {
             match restore::read(log, entry.physical, &mut record) {
                 Ok(view) => {
-                    ops.push_back(Op { offset, position: entry.physical, named: named_by_op(view.body()) });
+                    let is_rollback = view.flag() == OP_FLAG_ROLLBACK;
+                    ops.push_back(Op {
+                        offset,
+                        position: entry.physical,
+                        named: named_by_op(view.body()),
+                        is_rollback,
+                    });
                 }
                 // The transactions that this op record ended count as open, and are back-checked again.
                 Err(Unmoved::Ever(why)) => tracing::warn!(offset = offset.0, %why, "cannot read an op record"),

@@ -408,12 +408,18 @@ impl State {
 
     /// Adds an op record that lists `halves` to `batch`, and returns its index there. Records with the same `group` are
     /// stored all or none.
-    fn push_op(&mut self, batch: &mut AppendBatch, group: GroupId, halves: &[QueueOffset]) -> Result<usize, Unmoved> {
+    fn push_op(
+        &mut self,
+        batch: &mut AppendBatch,
+        group: GroupId,
+        halves: &[QueueOffset],
+        flag: i32,
+    ) -> Result<usize, Unmoved> {
         let body = op_body(halves);
         let op = NewRecord {
             topic: system::TRANS_OP_HALF_TOPIC,
             queue_id: 0,
-            flag: 0,
+            flag,
             sys_flag: 0,
             born_timestamp: self.node.wall(),
             born_host: self.node.advertised,
