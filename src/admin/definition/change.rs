@@ -119,7 +119,7 @@ impl Change {
         has: &'a Table<E>,
         wants: &'a Table<E>,
     ) -> Vec<Differing<'a, E::Stored>> {
-        let defaults = E::default().fields();
+        let defaults = E::defaults().fields();
         let mut differing = Vec::new();
         for (name, new) in wants {
             let old = has.get(name);

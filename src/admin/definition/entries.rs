@@ -29,12 +29,18 @@ use crate::proto::message::names::{validate_group, validate_topic};
 
 pub type Attributes = BTreeMap<String, String>;
 
-pub trait Entry: Clone + Default + PartialEq + Serialize {
+pub trait Entry: Clone + PartialEq + Serialize {
     /// The form in which a broker stores this kind of entry.
     type Stored: Clone;
     const NOUN: &str;
 
     fn of(name: &str, stored: &Self::Stored) -> Self;
+
+    /// The entry that has each key's default.
+    fn defaults() -> Self;
+
+    /// Gives the omitted keys that are safeguards their `present` values.
+    fn keep_safeguards(&mut self, present: Self, prunes: bool);
 
     fn name(&self) -> &str;
 
@@ -53,7 +59,7 @@ pub trait Entry: Clone + Default + PartialEq + Serialize {
     /// The keys to write in an export: those whose values are not the defaults.
     fn written(&self) -> Map<String, Value> {
         let Value::Object(mut own) = json!(self) else { unreachable!("it is a struct") };
-        let defaults = json!(Self::default());
+        let defaults = json!(Self::defaults());
         own.retain(|key, value| *value != defaults[key]);
         own
     }
@@ -103,8 +109,8 @@ pub struct TopicEntry {
     name: String,
     queues: Option<i32>,
     read_queues: Option<i32>,
-    perm: Permission,
-    ordered: bool,
+    perm: Option<Permission>,
+    ordered: Option<bool>,
     r#type: Option<String>,
     /// The topic's key queues. They are the same at all brokers, so no [`TopicConfig`] of an inventory has them.
     pub key_queues: Option<String>,
@@ -123,12 +129,23 @@ impl Entry for TopicEntry {
             name: name.to_owned(),
             queues: Some(config.write_queue_nums),
             read_queues: Some(config.read_queue_nums).filter(|read| *read != config.write_queue_nums),
-            perm: Permission::of(config.perm),
-            ordered: config.order,
+            perm: Some(Permission::of(config.perm)),
+            ordered: Some(config.order),
             r#type: message_type(config),
             key_queues: None,
             attributes,
             brokers: Vec::new(),
+        }
+    }
+
+    fn defaults() -> TopicEntry {
+        TopicEntry { perm: Some(Permission::default()), ordered: Some(false), ..TopicEntry::default() }
+    }
+
+    fn keep_safeguards(&mut self, present: TopicEntry, prunes: bool) {
+        if !prunes {
+            self.perm = self.perm.or(present.perm);
+            self.ordered = self.ordered.or(present.ordered);
         }
     }
 
@@ -170,8 +187,8 @@ impl Entry for TopicEntry {
         attributes.extend(self.r#type.iter().map(|kind| (ATTRIBUTE_MESSAGE_TYPE.to_owned(), kind.to_uppercase())));
         Ok(TopicConfig {
             attributes,
-            order: self.ordered,
-            perm: self.perm.applied_to(old.perm),
+            order: self.ordered.unwrap_or(false),
+            perm: self.perm.unwrap_or_default().applied_to(old.perm),
             read_queue_nums,
             write_queue_nums: queues,
             ..old
@@ -191,19 +208,19 @@ pub struct GroupEntry {
     retries: i32,
     retry_queues: i32,
     /// Messages a second; 0 is no limit.
-    rate: i64,
-    consume: bool,
+    rate: Option<i64>,
+    consume: Option<bool>,
     broadcast: bool,
     from_min: bool,
     start: Option<String>,
-    orderly: bool,
+    orderly: Option<bool>,
     notify: bool,
     read_from: i64,
     read_slowly_from: i64,
     consume_timeout_minutes: i32,
     retry_waits_ms: Vec<i64>,
     retry_backoff: Option<Backoff>,
-    forbidden_topics: BTreeSet<String>,
+    forbidden_topics: Option<BTreeSet<String>>,
     attributes: Attributes,
     brokers: Vec<String>,
 }
@@ -218,7 +235,8 @@ struct Backoff {
 
 impl Default for GroupEntry {
     fn default() -> GroupEntry {
-        GroupEntry::of("", &Group::default())
+        let defaults = GroupEntry::defaults();
+        GroupEntry { rate: None, consume: None, forbidden_topics: None, ..defaults }
     }
 }
 
@@ -246,22 +264,36 @@ impl Entry for GroupEntry {
         GroupEntry {
             name: name.to_owned(),
             start,
-            rate: Limit::of(config).rate.map_or(0, i64::from),
+            rate: Some(Limit::of(config).rate.map_or(0, i64::from)),
             retries: config.retry_max_times,
             retry_queues: config.retry_queue_nums,
-            consume: config.consume_enable,
+            consume: Some(config.consume_enable),
             broadcast: config.consume_broadcast_enable,
             from_min: config.consume_from_min_enable,
-            orderly: config.consume_message_orderly,
+            orderly: config.orderly(),
             notify: config.notify_consumer_ids_changed_enable,
             read_from: config.broker_id,
             read_slowly_from: config.which_broker_when_consume_slowly,
             consume_timeout_minutes: config.consume_timeout_minute,
             retry_waits_ms,
             retry_backoff,
-            forbidden_topics: forbidden.clone(),
+            forbidden_topics: Some(forbidden.clone()),
             attributes,
             brokers: Vec::new(),
+        }
+    }
+
+    fn defaults() -> GroupEntry {
+        GroupEntry::of("", &Group::default())
+    }
+
+    fn keep_safeguards(&mut self, present: GroupEntry, prunes: bool) {
+        // A broker makes a group orderly only once, and no file knows of that.
+        self.orderly = self.orderly.or(present.orderly);
+        if !prunes {
+            self.rate = self.rate.or(present.rate);
+            self.consume = self.consume.or(present.consume);
+            self.forbidden_topics = self.forbidden_topics.take().or(present.forbidden_topics);
         }
     }
 
@@ -275,13 +307,14 @@ impl Entry for GroupEntry {
 
     fn applied_to(&self, old: Option<&Group>, prunes: bool) -> Result<Group> {
         refuse_system_group(&self.name)?;
-        for topic in self.forbidden_topics.iter().filter(|topic| old.is_none_or(|old| !old.forbidden.contains(*topic)))
-        {
+        let forbidden = self.forbidden_topics.clone().unwrap_or_default();
+        let rate = self.rate.unwrap_or(0);
+        for topic in forbidden.iter().filter(|topic| old.is_none_or(|old| !old.forbidden.contains(*topic))) {
             validate_topic(topic).map_err(|error| wrong("forbiddenTopics", error))?;
         }
         check_range("retries", self.retries, i64::MAX)?;
         check_range("retryQueues", self.retry_queues, RETRY_QUEUES_MAX)?;
-        check_range("rate", self.rate, RATE_MAX.into())?;
+        check_range("rate", rate, RATE_MAX.into())?;
         check_range("readFrom", self.read_from, i64::MAX)?;
         check_range("readSlowlyFrom", self.read_slowly_from, i64::MAX)?;
         check_range("consumeTimeoutMinutes", self.consume_timeout_minutes, i64::MAX)?;
@@ -295,18 +328,19 @@ impl Entry for GroupEntry {
         let pause = old.attributes.remove_entry(PAUSED);
         let mut attributes = merged(old.attributes, &self.attributes, prunes);
         attributes.extend(pause);
-        if self.rate > 0 {
-            attributes.insert(RATE.to_owned(), self.rate.to_string());
+        if rate > 0 {
+            attributes.insert(RATE.to_owned(), rate.to_string());
         }
         attributes.extend(self.start_policy()?.map(|policy| (start::ATTRIBUTE.to_owned(), policy.to_string())));
         let config = SubscriptionGroupConfig {
             attributes,
             retry_max_times: self.retries,
             retry_queue_nums: self.retry_queues,
-            consume_enable: self.consume,
+            consume_enable: self.consume.unwrap_or(true),
             consume_broadcast_enable: self.broadcast,
             consume_from_min_enable: self.from_min,
-            consume_message_orderly: self.orderly,
+            consume_message_orderly: self.orderly == Some(true),
+            declines_order: self.orderly == Some(false),
             notify_consumer_ids_changed_enable: self.notify,
             broker_id: self.read_from,
             which_broker_when_consume_slowly: self.read_slowly_from,
@@ -314,7 +348,7 @@ impl Entry for GroupEntry {
             group_retry_policy: self.retry_policy()?,
             ..old
         };
-        Ok(Group { config, forbidden: self.forbidden_topics.clone() })
+        Ok(Group { config, forbidden })
     }
 }
 

@@ -10,7 +10,7 @@ use super::file::written;
 use super::inventory::{Inventory, is_application_topic, users_of};
 use crate::admin::brokers::import::Kind;
 use crate::admin::text::data_line;
-use crate::admin::{Cluster, Failure, Needs, note};
+use crate::admin::{Cluster, Failure, Needs};
 use crate::client::Error;
 use crate::config::yaml;
 use crate::proto::remoting::response;
@@ -23,29 +23,27 @@ pub struct ExportArgs {
     /// Write JSON instead of YAML
     #[arg(long)]
     json: bool,
+    /// Leave out the users and their rights, which need `Get` on the cluster
+    #[arg(long)]
+    without_users: bool,
 }
 
 /// Returns the text of the definition file.
 pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
     let mut all = Vec::new();
-    let mut has_users = args.kind.is_none();
+    let has_users = args.kind.is_none() && !args.without_users;
     for broker in cluster.every_group(Needs::Tables).await? {
         let mut has = Inventory::of(&cluster, &broker).await?.before_pauses();
         if has_users {
             match users_of(&cluster, &broker).await {
                 Err(error) if error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION) => {
-                    note!(cluster, "warning: the users are left out: {error}");
-                    has_users = false;
+                    let failure = Failure::refused(format!("the users cannot be exported: {error}"));
+                    return Err(failure.hint("`--without-users` leaves them out").into());
                 }
                 users => has.users = users?,
             }
         }
         all.push((broker.broker_name, has));
-    }
-    if !has_users {
-        for (_, has) in &mut all {
-            has.users.clear();
-        }
     }
     let all: Vec<_> = all.iter().map(|(broker, has)| (broker.as_str(), has)).collect();
     let each = || all.iter().map(|(_, has)| has);

@@ -12,6 +12,7 @@ use serde_saphyr::Spanned;
 use super::checks::Key;
 use super::entries::{Entry, GroupEntry, TopicEntry};
 use super::inventory::{Inventory, is_application_topic, is_proxy_internal};
+use super::present::Present;
 use super::user_entry::UserEntry;
 use crate::admin::Failure;
 use crate::config::encoding::Encoding;
@@ -162,11 +163,23 @@ impl Definition {
     }
 
     /// The desired topics, consumer groups and users of one broker.
-    pub(super) fn desired_at(&self, broker: &str, has: &Inventory, prunes: Pruning<'_>) -> Result<Inventory> {
+    pub(super) fn desired_at(
+        &self,
+        broker: &str,
+        has: &Inventory,
+        present: &Present,
+        prunes: Pruning<'_>,
+    ) -> Result<Inventory> {
         let mut wants = Inventory {
-            topics: desired_entries(&self.topics, broker, &has.topics, prunes)?,
-            groups: desired_entries(&self.groups, broker, &has.groups, prunes)?,
-            users: desired_entries(&self.users, broker, &has.users, prunes)?,
+            topics: desired_entries(
+                &self.topics,
+                broker,
+                &has.topics,
+                |name| present.topic(broker, has, name),
+                prunes,
+            )?,
+            groups: desired_entries(&self.groups, broker, &has.groups, |name| present.group(has, name), prunes)?,
+            users: desired_entries(&self.users, broker, &has.users, |name| present.user(has, name), prunes)?,
             ..Inventory::default()
         };
         // Exports of older releases list system topics, and the heartbeat topic and group of Apache's proxies.
@@ -205,15 +218,18 @@ fn desired_entries<E: Entry>(
     list: &List<E>,
     broker: &str,
     has: &BTreeMap<String, E::Stored>,
+    present: impl Fn(&str) -> Option<E>,
     prunes: Pruning<'_>,
 ) -> Result<BTreeMap<String, E::Stored>, Failure> {
     let mut desired = BTreeMap::new();
     for listed @ Listed { entry, .. } in list.iter().flatten() {
         if entry.brokers().is_empty() || entry.brokers().iter().any(|name| name == broker) {
-            let stored = entry.applied_to(
-                has.get(entry.name()),
-                prunes.covers(entry.name()) || prunes.rights && entry.lists_rights(),
-            );
+            let is_pruned = prunes.covers(entry.name());
+            let mut entry = entry.clone();
+            if let Some(present) = present(entry.name()) {
+                entry.keep_safeguards(present, is_pruned);
+            }
+            let stored = entry.applied_to(has.get(entry.name()), is_pruned || prunes.rights && entry.lists_rights());
             desired.insert(entry.name().to_owned(), stored.map_err(|error| listed.mistake(&error))?);
         }
     }

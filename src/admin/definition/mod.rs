@@ -7,6 +7,7 @@ mod entries;
 pub mod export;
 pub(super) mod file;
 pub(super) mod inventory;
+mod present;
 mod prune;
 mod room;
 #[cfg(test)]
@@ -27,6 +28,7 @@ pub use self::change::Difference;
 use self::file::Pruning;
 pub use self::file::{Definition, FILE_BYTES_MAX};
 use self::inventory::{Inventory, users_of};
+use self::present::Present;
 pub use self::users::Secrets;
 use crate::admin::brokers::tier_orders::{on_reserve_time_set, reserve_hours};
 use crate::admin::each_broker::only_master;
@@ -48,8 +50,8 @@ const ROUTE_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default, Args)]
 pub struct ApplyArgs {
-    /// Also delete the topics, groups, users, attributes and rights that the file does not name. A kind that has no list in the
-    /// file is left alone
+    /// Also delete the topics, groups, users, attributes and rights that the file does not name, and reset the safeguards that
+    /// it omits, except `orderly`. A kind that has no list in the file is left alone
     #[arg(long)]
     pub prune: bool,
     /// As --prune, but only for the names that begin with this text; repeatable
@@ -144,7 +146,7 @@ async fn survey(cluster: &Cluster) -> Result<Vec<Surveyed>> {
 
 async fn plan(
     cluster: Cluster,
-    surveyed: Vec<Surveyed>,
+    mut surveyed: Vec<Surveyed>,
     definition: Definition,
     args: ApplyArgs,
     mut secrets: Secrets,
@@ -159,24 +161,30 @@ async fn plan(
     let prunes =
         Pruning { prefixes: if args.prune { &every_name } else { &args.prune_prefix }, rights: args.prune_rights };
     let mut ordered = BTreeMap::new();
-    for Surveyed { broker, address, mut has } in surveyed {
+    let mut present = Present::default();
+    for Surveyed { broker, has, .. } in &mut surveyed {
         if definition.users.is_some() {
             let read = async |master: &BrokerData, _: &str| users_of(&cluster, master).await;
-            has.users = cluster.read_master(&broker, read).await?;
+            has.users = cluster.read_master(broker, read).await?;
         }
+        present.add(&broker.broker_name, has);
+    }
+    for Surveyed { broker, address, has } in surveyed {
         let name = &broker.broker_name;
-        let mut wants = definition.desired_at(name, &has, prunes)?;
+        let mut wants = definition.desired_at(name, &has, &present, prunes)?;
         if prunes.prefixes.is_empty() {
-            let pruned = definition.desired_at(name, &has, Pruning { prefixes: &every_name, rights: true })?;
+            let pruned =
+                definition.desired_at(name, &has, &present, Pruning { prefixes: &every_name, rights: true })?;
             has_extras |= !Change::of(name, &wants, &pruned).rows.is_empty();
         }
         if definition.users.is_some() {
             surplus.extend(prune::surplus_rights(
                 &wants,
-                &definition.desired_at(name, &has, Pruning { rights: true, ..prunes })?,
+                &definition.desired_at(name, &has, &present, Pruning { rights: true, ..prunes })?,
             ));
         }
         keep_backlogs(&cluster, name, &has, &mut wants).await?;
+        drop_what_apache_ignores(&cluster, &broker, &has, &mut wants).await?;
         let change = Change::of(name, &has, &wants).checked()?;
         for topic in &change.topics {
             warn_of_unread_queues(&cluster, name, topic);
@@ -277,6 +285,25 @@ pub(super) async fn keep_backlogs(
                 cluster,
                 "note: the removed queues of {name} on {broker} stay readable: {kept}; repeat this once they are drained"
             );
+        }
+    }
+    Ok(())
+}
+
+/// Apache's broker makes no group orderly, and does not store that one declines it. That is no drift.
+async fn drop_what_apache_ignores(
+    cluster: &Cluster,
+    broker: &BrokerData,
+    has: &Inventory,
+    wants: &mut Inventory,
+) -> Result<()> {
+    let is_undecided = |name: &String| has.groups.get(name).is_some_and(|old| old.config.orderly().is_none());
+    let declining = wants.groups.iter().find(|(name, group)| group.config.declines_order && is_undecided(name));
+    if let Some((name, _)) = declining
+        && !cluster.admin.is_metaq(broker, name).await?
+    {
+        for group in wants.groups.values_mut() {
+            group.config.declines_order = false;
         }
     }
     Ok(())

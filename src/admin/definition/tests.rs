@@ -2,6 +2,7 @@ use super::change::Change;
 use super::file::Pruning;
 use super::file::{Definition, written};
 use super::inventory::Inventory;
+use super::present::Present;
 use crate::config::yaml;
 
 const FILE: &str = "\
@@ -34,8 +35,10 @@ users:
 
 fn applied(text: impl AsRef<[u8]>, has: &Inventory, prunes: bool) -> Result<Inventory, String> {
     let prefixes = prunes.then(String::new);
+    let mut present = Present::default();
+    present.add("a", has);
     let wants = Definition::parse("f", text.as_ref())
-        .and_then(|it| it.desired_at("a", has, Pruning { prefixes: prefixes.as_slice(), rights: false }))
+        .and_then(|it| it.desired_at("a", has, &present, Pruning { prefixes: prefixes.as_slice(), rights: false }))
         .map_err(|error| error.to_string())?;
     Change::of("a", has, &wants).checked().map(|_| wants).map_err(|error| error.to_string())
 }
@@ -60,16 +63,18 @@ fn an_export_is_the_file_that_was_applied_in_any_encoding() {
 }
 
 #[test]
-fn attributes_and_rights_go_only_with_prune_and_other_fields_return_to_their_defaults() {
+fn attributes_rights_and_safeguards_go_only_with_prune() {
     let has = applied(FILE, &Inventory::default(), false).unwrap();
-    let bare = "{topics: [{name: Orders, queues: 8, ordered: true}], users: [{name: shop, disabled: true}]}";
-    assert_eq!(plan(bare, &has, false), ["perm | r | rw", "queues | 4 | 8"]);
+    let bare = "{topics: [{name: Orders, queues: 8}], users: [{name: shop}]}";
+    assert_eq!(plan(bare, &has, false), ["queues | 4 | 8"]);
     let pruned = [
         "attributes.reserve.time | 168 | -",
+        "ordered | true | false",
         "perm | r | rw",
         "queues | 4 | 8",
         "type | fifo | -",
         "Topic:Orders | allow Pub,Sub from 10.0.0.0/8 | -",
+        "disabled | true | false",
     ];
     assert_eq!(plan(bare, &has, true), pruned);
 }

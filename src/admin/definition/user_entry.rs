@@ -21,7 +21,7 @@ pub struct UserEntry {
     name: String,
     #[serde(rename = "super")]
     is_super: bool,
-    disabled: bool,
+    disabled: Option<bool>,
     #[serde(deserialize_with = "size")]
     send_rate: Option<String>,
     connections: Option<i64>,
@@ -143,12 +143,22 @@ impl Entry for UserEntry {
         UserEntry {
             name: name.to_owned(),
             is_super: user.is_super,
-            disabled: !user.enabled,
+            disabled: Some(!user.enabled),
             send_rate: user.limits.send_rate.map(limits::rate_text),
             connections: user.limits.connections,
             topics: user.limits.topics,
             rights,
             brokers: Vec::new(),
+        }
+    }
+
+    fn defaults() -> UserEntry {
+        UserEntry { disabled: Some(false), ..UserEntry::default() }
+    }
+
+    fn keep_safeguards(&mut self, present: UserEntry, prunes: bool) {
+        if !prunes {
+            self.disabled = self.disabled.or(present.disabled);
         }
     }
 
@@ -193,7 +203,13 @@ impl Entry for UserEntry {
         );
         entries.extend(denials);
         policy.put(entries).map_err(|reason| wrong("rights", reason))?;
-        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, limits: self.limits()?, secret: None })
+        Ok(User {
+            is_super: self.is_super,
+            enabled: self.disabled != Some(true),
+            policy,
+            limits: self.limits()?,
+            secret: None,
+        })
     }
 
     /// The user's values as a plan shows them, with one field for the rights on each resource.

@@ -38,7 +38,7 @@ pub struct CreateGroup {
     /// Let each name of the lite group have one subscriber: a new one displaces the old
     #[arg(long, requires = "lite", conflicts_with = "wildcard")]
     pub exclusive: bool,
-    /// Overwrite the settings if the group already exists
+    /// Overwrite the settings if the group already exists. Whether it is orderly changes only with `--orderly`
     #[arg(long)]
     pub replace: bool,
     /// With `--replace`, keep the parent, wildcard and model of a lite group. Other attributes always stay
@@ -75,7 +75,8 @@ pub struct GroupSettings {
     /// Allow the group to start at a queue's minimum offset (consumeFromMinEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub from_min: Option<bool>,
-    /// Consume in order (consumeMessageOrderly); affects only the gRPC SDKs
+    /// Consume in order (consumeMessageOrderly); affects only the gRPC SDKs and the library's simple consumer. Unless it is
+    /// given, the group becomes orderly when it begins in an ordered topic
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub orderly: Option<bool>,
     /// Notify consumers when one joins or leaves, which triggers a rebalance (notifyConsumerIdsChangedEnable)
@@ -126,10 +127,12 @@ impl GroupSettings {
         set(&mut config.consume_enable, self.consume);
         set(&mut config.consume_broadcast_enable, self.broadcast);
         set(&mut config.consume_from_min_enable, self.from_min);
-        set(&mut config.consume_message_orderly, self.orderly);
         set(&mut config.notify_consumer_ids_changed_enable, self.notify);
         set(&mut config.broker_id, self.read_from);
         set(&mut config.which_broker_when_consume_slowly, self.read_slowly_from);
+        if let Some(is_orderly) = self.orderly {
+            config.set_orderly(is_orderly);
+        }
         if let Some(policy) = &self.retry_policy {
             config.group_retry_policy = policy.clone();
         }
@@ -148,15 +151,19 @@ impl GroupSettings {
 }
 
 impl CreateGroup {
-    /// The settings for a broker at which the group has the attributes `old`.
-    fn config(&self, old: &BTreeMap<String, String>) -> SubscriptionGroupConfig {
-        let mut config =
-            SubscriptionGroupConfig { attributes: old.clone(), ..SubscriptionGroupConfig::new(&self.group) };
+    /// The settings for a broker at which the group has the settings `old`.
+    fn config(&self, old: &SubscriptionGroupConfig) -> SubscriptionGroupConfig {
+        let mut config = SubscriptionGroupConfig {
+            attributes: old.attributes.clone(),
+            consume_message_orderly: old.consume_message_orderly,
+            declines_order: old.declines_order,
+            ..SubscriptionGroupConfig::new(&self.group)
+        };
         if !self.keep_lite {
             config.attributes.retain(|key, _| ![lite::BIND_TOPIC, lite::WILDCARD, lite::MODEL].contains(&key.as_str()));
         }
         if let Some(parent) = &self.lite {
-            config.consume_message_orderly = true;
+            config.set_orderly(true);
             config.attributes.insert(lite::BIND_TOPIC.to_owned(), parent.clone());
             if self.wildcard {
                 config.attributes.insert(lite::WILDCARD.to_owned(), "true".to_owned());
@@ -196,10 +203,10 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
         } else {
             None
         };
-        let old = old.unwrap_or_default().attributes;
+        let old = old.unwrap_or_default();
         let mut config = args.config(&old);
         // A request carries attributes as additions and removals.
-        config.attributes = attributes::changes(Some(&old), &config.attributes);
+        config.attributes = attributes::changes(Some(&old.attributes), &config.attributes);
         Ok(cluster.admin.put_group_on(master, &config).await.map(|()| true)?)
     };
     cluster.change_every_group(vec![(Row::Group(args.group.clone()), Edit::Replace)], put).await?;
@@ -215,7 +222,7 @@ pub async fn create(cluster: Cluster, mut args: CreateGroup) -> Result<()> {
 /// or have the defaults that a consumer's first request gives it.
 async fn refuse_existing(cluster: &Cluster, args: &CreateGroup) -> Result<()> {
     let present = configs(cluster, &args.group).await?;
-    let desired = args.config(&BTreeMap::new());
+    let desired = args.config(&SubscriptionGroupConfig::default());
     let automatic = SubscriptionGroupConfig::new(&args.group);
     let done = BTreeSet::from_iter(present.iter().filter(|(_, it)| **it == desired).map(|(broker, _)| broker.clone()));
     let is_begun = !done.is_empty() && present.values().all(|it| *it == desired || *it == automatic);

@@ -17,7 +17,7 @@ use crate::proto::remoting::request;
 /// RocketMQ 4 knows only levels. Otherwise it sets a delivery time.
 pub async fn delayed(cluster: &Cluster, message: Message, text: &str) -> Result<Message> {
     if let Ok(level @ 1..) = text.parse::<u8>() {
-        explain(cluster, level, &tables(cluster, message.topic()).await?.pop().unwrap_or_default());
+        explain(cluster, level, &tables(cluster, message.topic()).await?.pop().unwrap_or_default())?;
         return Ok(message.delay_level(level));
     }
     let Some(delay) = duration_of(text).filter(|delay| *delay >= 0) else {
@@ -40,17 +40,18 @@ pub async fn delayed(cluster: &Cluster, message: Message, text: &str) -> Result<
     Ok(message.delay_level(level))
 }
 
-fn explain(cluster: &Cluster, level: u8, table: &DelayLevels) {
+/// Says what a level stands for. Refuses one above the last, which a broker would take for the last.
+fn explain(cluster: &Cluster, level: u8, table: &DelayLevels) -> Result<(), Failure> {
     let whose = if *table == DelayLevels::default() { "by default" } else { "in this cluster" };
     if i32::from(level) > table.max() {
-        let max = table.max();
-        note!(
-            cluster,
-            "warning: {level} is read as a delay level, and brokers have {max} {whose}; write `{level}s` for seconds"
-        );
-    } else if let Some(delay) = table.delay_ms(level.into()) {
+        let failure =
+            Failure::usage(format!("{level} is read as a delay level, and brokers have {} {whose}", table.max()));
+        return Err(failure.hint(format!("write `{level}s` for seconds")));
+    }
+    if let Some(delay) = table.delay_ms(level.into()) {
         note!(cluster, "note: {level} is a delay level, {whose} {}; write `--delay {level}s` for seconds", span(delay));
     }
+    Ok(())
 }
 
 /// The delay levels of the brokers that may get the message, as far as this user may read them. A broker whose new

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::copy::missing;
 use super::journal::{FILE_BYTES_MAX, Journal, Ordered, Stage};
 use super::pause::readers::Readers;
+use super::pause::unread;
 use super::remaining::{Patience, rest_after};
 use super::rules::{named, objections};
 use super::side::Side;
@@ -289,7 +290,9 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
         ));
     }
     if args.ordered == Some(Ordered::Pause) {
-        reasons.extend(readers.objection(&Vec::from_iter(&ordered), &args.patience.ignore_group));
+        let paused = Vec::from_iter(&ordered);
+        reasons.extend(readers.objection(&paused, &args.patience.ignore_group));
+        reasons.extend(unread::objection(cluster, &paused, &args.patience.ignore_group).await?);
     }
     if !reasons.is_empty() {
         crate::sometimes!("a replacement was refused before any change");

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Result, anyhow};
 
 use super::entries;
-use crate::access::{Actions, Entry, Policy, Resource};
+use crate::access::{Actions, Entry, Policy, Resource, Right};
 use crate::admin::each_broker::only_master;
 use crate::admin::text::{count, words};
 use crate::admin::users::{not_found, warn};
@@ -52,6 +52,15 @@ impl Edit {
         }
     }
 
+    /// Whether the edit is meant to take a right away.
+    fn restricts(&self) -> bool {
+        match self {
+            Edit::Add(new) | Edit::Replace(new) => !new.allows,
+            Edit::Remove { allows, .. } => *allows,
+            Edit::Delete(_) => false,
+        }
+    }
+
     /// Warnings about effects that the user may not expect in `policy`, the result of this edit.
     fn surprises(&self, policy: &Policy) -> Vec<String> {
         let (resource, actions, should_allow) = match self {
@@ -62,7 +71,14 @@ impl Edit {
         if should_allow && let Some(why) = resource.idle_reason() {
             return vec![format!("an entry for {resource} has no effect: {why}")];
         }
-        let decisions = actions.each().filter_map(|action| policy.decide(&resource.right(action)?, None));
+        let right = |actions| match (self, resource) {
+            // No name has a `*`, so this one stands for those that only a shorter prefix matches too.
+            (Edit::Remove { .. }, Resource::Prefix(kind, prefix)) if !prefix.is_empty() => {
+                Some(Right { kind: *kind, name: Some(format!("{prefix}*").into()), actions })
+            }
+            _ => resource.right(actions),
+        };
+        let decisions = actions.each().filter_map(|action| policy.decide(&right(action)?, None));
         let others: BTreeSet<String> =
             decisions.filter(|entry| entry.allows != should_allow).map(Entry::to_string).collect();
         others.into_iter().map(|entry| format!("for {resource}, the entry `{entry}` still decides")).collect()
@@ -98,7 +114,14 @@ pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Resu
     };
     cluster.change_every_group(vec![(Row::User(user.to_owned()), marks::Edit::Replace)], change).await?;
     let changed = originals.take().len() as i64;
-    for surprise in surprises.take() {
+    let surprises = Vec::from_iter(surprises.take());
+    if !surprises.is_empty() && edits.iter().all(Edit::restricts) {
+        let what =
+            format!("the entries of user `{user}` are as requested, but it keeps the right: {}", surprises.join("; "));
+        let deny = cluster.command(&words!("acl grant {} ACTIONS RESOURCE --deny", user));
+        return Err(Failure::refused(what).hint(format!("revoke that entry too, or use {deny}")).into());
+    }
+    for surprise in surprises {
         note!(cluster, "warning: {surprise}");
     }
     match (changed, edits) {

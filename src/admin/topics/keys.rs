@@ -219,6 +219,11 @@ impl KeyPlan {
         {
             return Err(Failure::refused(objection).into());
         }
+        let begun = plan.moves.iter().filter(|it| args.pauses() && it.moves_keys() && !it.is_resumed);
+        let begun = Vec::from_iter(begun.map(|it| &it.topic));
+        if let Some(objection) = pause::unread::objection(cluster, &begun, &args.ignore_group).await? {
+            return Err(Failure::refused(objection).into());
+        }
         Ok(plan)
     }
 

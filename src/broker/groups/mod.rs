@@ -238,12 +238,13 @@ impl GroupTable {
         self.changed(wall, out);
     }
 
-    /// Makes a group orderly, unless somebody has set its settings.
+    /// Makes a group orderly, unless somebody has decided against that.
     pub(crate) fn make_orderly(&mut self, group: &str, wall: Millis, out: &mut Vec<Effect>) {
-        let Some(view) = self.groups.get(group).filter(|view| view.history.is_implicit) else { return };
+        let is_undecided = |view: &&Arc<GroupView>| view.config.orderly().is_none() && !system::is_system_group(group);
+        let Some(view) = self.groups.get(group).filter(is_undecided) else { return };
         crate::sometimes!("a group became orderly in an ordered topic");
         let mut entry = view.entry();
-        entry.config.consume_message_orderly = true;
+        entry.config.set_orderly(true);
         entry.history.is_implicit = false;
         self.put_row(entry);
         self.changed(wall, out);

@@ -250,8 +250,8 @@ fn words(command: Mqadmin) -> Result<Words> {
             Words::new("topic show").name(args.topic).cluster(args.cluster)
         }
         Mqadmin::UpdateTopic(args) => {
-            let read = args.read.unwrap_or(8);
             let write = args.write.unwrap_or(8);
+            let read = args.read.unwrap_or(write.max(8));
             let words = Words::new("topic create --replace").name(args.topic).brokers(args.brokers);
             let words = words.option("--queues", Some(write));
             let words = words.option("--read-queues", (read != write).then_some(read)).option("--perm", args.perm);
@@ -288,7 +288,7 @@ fn words(command: Mqadmin) -> Result<Words> {
             Words::new("group show").name(args.group).option("--broker", args.broker)
         }
         Mqadmin::UpdateSubGroup(args) => {
-            // As in RocketMQ's tool, an omitted setting gets its default, but an omitted attribute is kept.
+            // As in RocketMQ's tool, an omitted setting gets its default, but an omitted attribute is kept. So is `-o`.
             let words = Words::new("group create --replace --keep-lite").name(args.group).brokers(args.brokers);
             let words = words.option("--attribute", args.attributes.filter(|list| !list.is_empty()));
             let words = words.option("--retry-policy", args.retry_policy);

@@ -122,6 +122,13 @@ impl Admin {
         Ok(GroupReport { config, known_topics, ..GroupReport::default() })
     }
 
+    /// Whether the broker is metaq's. It is asked about `group`, so a right on that group is enough.
+    pub(crate) async fn is_metaq(&self, broker: &BrokerData, group: &str) -> Result<bool, Error> {
+        let header = GetGroupReport { group: group.into(), topic: None, settings_only: Some(true) };
+        let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
+        if is_unsupported(&own) { Ok(false) } else { own.map(|_| true) }
+    }
+
     /// Fetches the record of where a group started consuming a topic. `None` also if the broker keeps no such records.
     pub(crate) async fn group_start(
         &self,

@@ -26,7 +26,7 @@ export function definitionPage(view) {
   const preview = () =>
     confirmPlan("Apply", ["POST", "/definition", { definition: text.value, prune: prune.checked }], COLUMNS, view.refresh);
   const form = h("div", "stack search",
-    field("Topics, groups and rights", text, "YAML or JSON, without secrets. A field that an entry omits gets its default."),
+    field("Topics, groups and rights", text, "YAML or JSON, without secrets. An omitted field gets its default, but a safeguard stays."),
     h("div", "actions", field("Delete what the file does not name", prune), h("span", "grow"),
       button("Download", () => download([text.value], "cluster.yaml")), action("Preview", preview, "primary")));
   return [heading(t("Definition")), card("", view.panel([form], async (get) => (text.value = await get("/definition"))))];

@@ -45,7 +45,7 @@ export function groupFields(now) {
       retries: retries.valueAsNumber,
       rate: rate.value !== rateNow && Number(rate.value),
       consume: String(consume.checked),
-      orderly: String(orderly.checked),
+      orderly: orderly.checked !== Boolean(now?.orderly) && String(orderly.checked),
     }),
   };
 }

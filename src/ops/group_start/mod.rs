@@ -143,8 +143,8 @@ impl Starts<'_> {
         self.begin(lane, group, topic, RequestedStart::new(Wish::Last, subscribed)).await
     }
 
-    /// Call it before a consumer receives that keeps no order unless the broker says so. A group that the broker has
-    /// created becomes orderly when it begins in an ordered topic.
+    /// Call it before a consumer receives that keeps no order unless the broker says so. A group becomes orderly
+    /// when it begins in an ordered topic, unless it declines that.
     pub(crate) async fn keep_order(self, group: &str, topic: &str) -> Result<(), BrokerError> {
         let Starts { node, tables, .. } = self;
         let is_ordered = |view: Arc<TopicView>| {

@@ -25,6 +25,10 @@ pub struct SubscriptionGroupConfig {
     pub consume_message_orderly: bool,
     /// Minutes a message may be in consumption.
     pub consume_timeout_minute: i32,
+    /// Somebody has turned `consume_message_orderly` off, so the broker does not turn it on for an ordered topic. metaq
+    /// only.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub declines_order: bool,
     /// The group's name.
     pub group_name: String,
     /// The delays before failed messages are redelivered (POP only).
@@ -60,6 +64,7 @@ impl SubscriptionGroupConfig {
             consume_from_min_enable: true,
             consume_message_orderly: false,
             consume_timeout_minute: 15,
+            declines_order: false,
             group_name: name.into(),
             group_retry_policy: GroupRetryPolicy::default(),
             group_sys_flag: 0,
@@ -69,6 +74,17 @@ impl SubscriptionGroupConfig {
             subscription_data_set: None,
             which_broker_when_consume_slowly: 1,
         }
+    }
+
+    /// Whether the group consumes in order. `None` while that is undecided.
+    pub fn orderly(&self) -> Option<bool> {
+        (self.consume_message_orderly || self.declines_order).then_some(self.consume_message_orderly)
+    }
+
+    /// Decides whether the group consumes in order.
+    pub fn set_orderly(&mut self, is_orderly: bool) {
+        self.consume_message_orderly = is_orderly;
+        self.declines_order = !is_orderly;
     }
 }
 

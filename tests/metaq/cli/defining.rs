@@ -86,13 +86,53 @@ fn import_reads_what_export_writes() {
 fn key_queues_are_set_follow_the_topic_and_are_freed() {
     let server = Server::start();
     for (entry, key_queues) in
-        [("queues: 2, ordered: true", "2\n"), ("queues: 3, ordered: true", "3\n"), ("queues: 3", "")]
+        [("queues: 2, ordered: true", "2\n"), ("queues: 3, ordered: true", "3\n"), ("queues: 3, ordered: false", "")]
     {
         let file = format!("topics: [{{name: T, {entry}}}]");
         assert_eq!(server.run_with("cluster apply - --yes", &file).code, Some(0));
         assert_eq!(server.run("topic order T --format {queues}").out, key_queues);
         assert!(server.run_with("cluster apply -", &file).says("nothing to change"));
     }
+}
+
+#[test]
+fn a_key_that_the_file_omits_undoes_no_safeguard() {
+    let server = Server::with(&["--groups", "2"]);
+    let apply = |flags: &str, file: &str| {
+        let ran = server.run_with(&format!("cluster apply - --yes {flags}"), file);
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        server.done("cluster export")
+    };
+    let topics = "topics:\n- name: T\n  queues: 2\n";
+    let guarded = format!(
+        "{topics}  perm: r\n  ordered: true\ngroups:\n- name: g\n  rate: 5\n  consume: false\n  orderly: true\n  \
+         forbiddenTopics:\n  - T\n"
+    );
+    let bare = format!("{topics}groups: [{{name: g}}]\n");
+    let at_first = apply("-b broker-a", &guarded);
+    assert!(at_first.contains("brokers:"), "{at_first}");
+
+    let both = apply("", &bare).replace("  keyQueues: broker-a:2\n", "").replace("  keyQueues: \"broker-a:2\"\n", "");
+    assert!(both.ends_with(&guarded), "the second broker follows the first: {both}");
+    let pruned = apply("--prune", &bare);
+    assert!(pruned.ends_with(&format!("{topics}groups:\n- name: g\n  orderly: true\n")), "{pruned}");
+    assert!(apply("", "groups: [{name: g, orderly: false}]").ends_with("- name: g\n  orderly: false\n"));
+}
+
+#[test]
+fn a_disabled_user_is_enabled_only_by_a_written_value() {
+    let server = Server::start();
+    let is_disabled_after = |flags: &str, keys: &str| {
+        let file = format!("users: [{{name: bob, rights: [{{resource: 'Topic:T', allow: Sub}}], {keys}}}]");
+        let ran = server.run_with(&format!("cluster apply - --yes {flags}"), &file);
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        server.done("cluster export").contains("disabled: true")
+    };
+    assert!(!is_disabled_after("", ""));
+    server.done("user update bob --status disable");
+    assert!(is_disabled_after("", ""));
+    assert!(is_disabled_after("--prune-rights", ""));
+    assert!(!is_disabled_after("", "disabled: false"));
 }
 
 #[test]

@@ -423,6 +423,32 @@ fn heartbeat_without_topics(client: &str, group: &str, message_model: MessageMod
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_group_of_a_command_or_a_definition_keeps_the_order_unless_it_declines() {
+    let server = Server::start();
+    server.done("topic create Steps -q 1 --type fifo");
+    let apply = |flags: &str| {
+        let file = "groups: [{name: made, start: begin}, {name: tool}, {name: listed}, {name: loose, orderly: false}]";
+        assert_eq!(server.run_with(&format!("cluster apply - --yes {flags}"), file).code, Some(0));
+    };
+    server.done("group create made --start begin");
+    server.done("mqadmin updateSubGroup -g tool");
+    server.done("group create loose");
+    apply("");
+    server.done("group create loose --replace --retries 3");
+    fill(&server, "Steps", 1);
+
+    let groups = ["made", "tool", "listed", "loose"];
+    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    for group in groups {
+        let builder = client.simple_consumer(group).subscribe("Steps", "*").consume_from(ConsumeFrom::First);
+        assert_eq!(builder.start().await.unwrap().receive(LIMIT).await.unwrap().len(), 1);
+    }
+    apply("--prune");
+    let is_orderly = |group| server.json(&format!("group show {group}"))["orderly"] == true;
+    assert_eq!(groups.map(is_orderly), [true, true, true, false]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_fifo_topic_is_received_in_order_and_a_group_that_opts_out_is_named() {
     let server = Server::start();
     server.done("topic create Steps -q 1 --type fifo");

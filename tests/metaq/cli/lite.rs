@@ -140,6 +140,7 @@ fn update_sub_group_keeps_the_attributes_that_it_does_not_name_and_sets_a_retry_
     assert_eq!(attributes().unwrap(), "lite.bind.topic:Chat\nlite.sub.model:Exclusive\n");
     server.done("group update web --attribute lite.sub.client.quota=9");
     server.done(&update("--attributes -lite.sub.model"));
+    assert_eq!(server.json("group show web")["orderly"], true, "only `-o` changes that");
     assert_eq!(attributes().unwrap(), "lite.bind.topic:Chat\nlite.sub.client.quota:\"9\"\n");
     server.fails("group update web --attribute lite.sub.client.quota=0", 2, &["a whole number from 1"]);
     server.done("group create web --replace --attribute=-lite.sub.client.quota");

@@ -165,6 +165,23 @@ async fn a_pause_names_broadcasting_groups_and_refuses() {
     server.done(&format!("topic update T -q 3 {PAUSE} --ignore-group all"));
 }
 
+#[test]
+fn a_pause_is_refused_while_messages_wait_for_their_first_group() {
+    let server = Server::with(&["--groups", "2"]);
+    server.done("topic create T -q 2 --type fifo -b broker-a");
+    server.done("send T placed --key k --ordered");
+    let replace = format!("broker replace broker-a --with broker-b --plan {}/plan --yes", text(server.directory()));
+    for line in ["topic update T -q 3", "broker init broker-b --from broker-a --yes", &replace] {
+        server.fails(&format!("{line} {PAUSE}"), 1, &["no consumer group has begun in T", "--ordered ignore"]);
+    }
+    assert_eq!(server.rows("topic order T", "{broker}:{queues}"), "broker-a:2");
+
+    server.done("group create g");
+    server.done("group reset g T --to end --yes");
+    server.done(&format!("topic update T -q 3 {PAUSE}"));
+    assert_eq!(server.rows("topic order T", "{broker}:{queues}"), "broker-a:3");
+}
+
 #[tokio::test]
 async fn queues_that_another_tool_has_added_get_keys() {
     let server = Server::start();

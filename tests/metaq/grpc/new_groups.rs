@@ -47,12 +47,13 @@ async fn a_grpc_group_begins_at_all_masters_with_its_settings_a_route_or_a_recei
 }
 
 #[tokio::test]
-async fn a_group_that_nobody_has_created_gets_an_ordered_topic_in_order() {
-    for (topics, is_created) in BOTH_WAYS.into_iter().flat_map(|topics| [(topics, false), (topics, true)]) {
+async fn a_group_gets_an_ordered_topic_in_order_unless_it_declines() {
+    let groups = [(false, false), (true, false), (true, true)];
+    for (topics, (is_created, declines)) in BOTH_WAYS.into_iter().flat_map(|topics| groups.map(|it| (topics, it))) {
         let scene = Scene::start(topics, "").await;
         scene.topic("Steps", 1, "+message.type=FIFO").await;
         if is_created {
-            scene.group(|_| ()).await;
+            scene.group(|group| group.declines_order = declines).await;
         }
         let holder = scene.holders().next().unwrap().client().await;
         for step in ["placed", "paid"] {
@@ -60,9 +61,9 @@ async fn a_group_that_nobody_has_created_gets_an_ordered_topic_in_order() {
         }
         let one = ReceiveMessageRequest { batch_size: 1, ..receiving("Steps", scene.holder()) };
         assert_eq!(bodies(&scene.receive(&one).await), ["placed"]);
-        assert_eq!(scene.receive(&one).await.len(), usize::from(is_created));
+        assert_eq!(scene.receive(&one).await.len(), usize::from(declines));
         let settings = introduce(&scene.grpc, consumer()).await.1.settings.unwrap();
-        assert_eq!(settings.subscription.unwrap().fifo, Some(!is_created));
+        assert_eq!(settings.subscription.unwrap().fifo, Some(!declines));
     }
 }
 

@@ -68,7 +68,7 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     shell.says("acl list billing --format {resource}={actions}", 0, "Topic:Orders=Pub Sub");
 
     shell.says("acl grant billing All Topic:Ord*", 0, "");
-    shell.says("acl revoke billing Pub Topic:Orders", 0, "the entry `Allow All on Topic:Ord*` still decides");
+    shell.says("acl revoke billing Pub Topic:Orders", 1, "the entry `Allow All on Topic:Ord*` still decides");
     shell.says("acl delete billing Topic:Ord* --yes", 0, "");
     shell.says("acl revoke billing Pub Topic:Orders", 1, "has no such entry");
     shell.says("acl check billing Sub Topic:Orders", 0, "the entry `Allow Sub on Topic:Orders` decides");

@@ -216,6 +216,30 @@ async fn a_bad_limit_is_refused_by_name() {
 }
 
 #[test]
+fn a_revocation_fails_while_another_entry_gives_the_right() {
+    let site = Site::start(&[]);
+    site.add_user("bob", "");
+    site.admin("acl grant bob Sub Topic:Payroll Topic:Pay* Topic:P*");
+    site.says("admin", "acl revoke bob Sub Topic:Payroll", 1, "`Allow Sub on Topic:Pay*` still decides");
+    site.says("admin", "acl revoke bob Sub Topic:Pay*", 1, "`Allow Sub on Topic:P*` still decides");
+    assert_eq!(site.admin("acl list bob --format {resource}"), "Topic:P*\n");
+    site.admin("acl grant bob Sub Topic:Payroll --deny");
+    site.admin("acl revoke bob Sub Topic:P*");
+}
+
+#[test]
+fn an_export_lacks_the_users_only_if_that_is_asked_for() {
+    let site = Site::start(&[]);
+    site.add_user("viewer", "");
+    site.admin("acl grant viewer Get,List Topic:* Group:*");
+    assert_eq!(site.says("viewer", "cluster export", 1, "--without-users").out, "");
+    for user in ["viewer", "admin"] {
+        let file = site.says(user, "cluster export --without-users", 0, "").out;
+        assert!(file.contains("topics:") && !file.contains("users:"), "{file}");
+    }
+}
+
+#[test]
 fn limits_are_exported_and_applied_with_their_user() {
     let site = Site::start(&[]);
     site.add_team("team", "");

@@ -5,6 +5,7 @@ pub mod cancel;
 pub(super) mod progress;
 pub mod readers;
 pub mod stored;
+pub mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

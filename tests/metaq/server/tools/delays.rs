@@ -20,3 +20,12 @@ fn a_delay_is_sent_as_a_level_only_if_all_brokers_have_it() {
     site.done(&["cluster", "config", "set", "all", "messageDelayLevel=9h"]);
     assert_eq!(["7h", "9h"].map(stored), ["by time"; 2], "the saved levels are not in effect yet");
 }
+
+#[test]
+fn a_number_above_the_last_level_is_refused() {
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
+    site.done("topic create T -q 1");
+    site.exits("send T x --delay 19", 2, "write `19s` for seconds");
+    site.exits("send T x --delay 18", 0, "by default 2h");
+}

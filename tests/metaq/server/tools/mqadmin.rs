@@ -128,3 +128,13 @@ fn commands_that_only_read_in_apaches_tool_change_nothing() {
     site.exits(&format!("mqadmin queryMsgById -i {id} -s true -c Live"), 1, "not found in cluster `Live`");
     assert_eq!(site.json("topic show T")["messages"], 3);
 }
+
+#[test]
+fn update_topic_reads_every_queue_that_it_writes() {
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
+    for (options, read) in [("-w 4", 8), ("-w 16", 16), ("-w 16 -r 20", 20)] {
+        site.done(&format!("mqadmin updateTopic -c C -t T {options}"));
+        assert_eq!(site.json("cluster export topics")[0]["readQueueNums"], read, "{options}");
+    }
+}
