@@ -5,6 +5,7 @@ mod assignment;
 mod bad_input;
 mod deduplication;
 mod delivery;
+mod filters;
 mod inventory;
 mod locks;
 mod lookups;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::join3;
+use futures::future::{join, join3};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
 use metaq::proto::remoting::{Command, request, response};
@@ -45,6 +45,11 @@ const READS: &str = "a pull returns exactly the matching messages";
 const ALLOWED: &str = "groups and pulls are refused exactly as configured";
 /// Member 0 subscribes to the first tag, member 1 to the second.
 const TAGS: [&str; 2] = ["a", "b"];
+/// The members' groups. In one group, neither would pass over the other's tag.
+const GROUPS: [&str; 2] = [GROUP, "others"];
+const KEPT: &str = "a pull skips no message that another member wants";
+/// How often a pull that stands before such a message reads again.
+const RECHECK: Duration = Duration::from_secs(1);
 /// A round trip on a good network, with its rare slow packets.
 const ROUND_TRIP: Duration = Duration::from_millis(250);
 
@@ -69,14 +74,23 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let first = pulls.random.below(3);
     for round in first..first + 9 {
         pulls.subscribe().await?;
+        let before = pulls.stored.len() as u64;
         match round % 3 {
             0 => pulls.time_out().await?,
             1 => pulls.wake().await?,
             _ => pulls.resubscribe().await?,
         }
+        // The broker would lead a group back to what it has not been handed.
+        for (member, group) in pulls.members.iter_mut().zip(GROUPS) {
+            member.read(group, 0, before..pulls.stored.len() as u64 + 1).await?;
+        }
         for _ in 0..6 {
             pulls.read().await?;
         }
+    }
+    for _ in 0..3 {
+        pulls.subscribe().await?;
+        pulls.differ().await?;
     }
     pulls.switches().await
 }
@@ -108,14 +122,17 @@ fn is_right(pulled: &Pulled, stored: &[(u64, &str)], (from, most): (u64, u32), t
 
 impl Pulls {
     async fn put_group(&mut self, consume_enable: bool) -> Verdict {
-        let config = SubscriptionGroupConfig { consume_enable, ..SubscriptionGroupConfig::new(GROUP) };
-        self.producer.ask(requests::put_group(&config)).await.map(drop)
+        for group in GROUPS {
+            let config = SubscriptionGroupConfig { consume_enable, ..SubscriptionGroupConfig::new(group) };
+            self.producer.ask(requests::put_group(&config)).await?;
+        }
+        Ok(())
     }
 
     async fn subscribe(&mut self) -> Verdict {
         self.version += 1;
-        for (member, tag) in self.members.iter_mut().zip(TAGS) {
-            member.ask(heartbeat(member, subscriber(GROUP, &[TOPIC], tag, self.version))).await?;
+        for ((member, tag), group) in self.members.iter_mut().zip(TAGS).zip(GROUPS) {
+            member.ask(heartbeat(member, subscriber(group, &[TOPIC], tag, self.version))).await?;
         }
         Ok(())
     }
@@ -157,7 +174,9 @@ impl Pulls {
             Ok::<_, Violation>(sent)
         };
         let timed = |pulled| (pulled, world.now());
-        let (first, second, sent) = join3(first.pull(pull).map(timed), second.pull(pull).map(timed), sending).await;
+        let (first, second, sent) =
+            join3(first.pull(pull).map(timed), second.pull(Pull { group: GROUPS[1], ..pull }).map(timed), sending)
+                .await;
         for (((pulled, at), (offset, message, acknowledged)), tag) in [first, second].into_iter().zip(sent?).zip(TAGS) {
             self.stored.push((message, tag));
             let pulled = pulled?;
@@ -183,7 +202,7 @@ impl Pulls {
         let mut answers = [None, None];
         let waiting = member.remote.call_all(&mut requests, &mut answers, Duration::from_secs(30));
         let sending = world.sleep(Duration::from_secs(1)).then(|()| self.producer.send(0, message, "c"));
-        let (_, offset) = futures::future::join(waiting, sending).await;
+        let (_, offset) = join(waiting, sending).await;
         self.stored.push((message, "c"));
         let pulled = answers[0].as_ref().map(Pulled::of).transpose()?;
         let offset = offset?;
@@ -195,13 +214,73 @@ impl Pulls {
         self.subscribe().await
     }
 
+    /// While member 0's pull is held, member 1 joins its group with a further tag, and a message of that tag comes. The
+    /// pull stays before it until member 1 has left, has dropped the tag, or has lost its connection.
+    async fn differ(&mut self) -> Verdict {
+        let (pull, hold) = self.held();
+        let pull = Pull { tags: self.random.chance(500).then_some("a"), ..pull };
+        let world = self.stage.world.clone();
+        let [first, second] = &mut self.members;
+        let joining = async {
+            world.sleep(Duration::from_millis(500)).await;
+            second.ask(heartbeat(second, subscriber(GROUP, &[TOPIC], "a || b", self.version))).await?;
+            for tag in ["c", "b", "a"] {
+                let message = world.next_message();
+                self.producer.send(0, message, tag).await?;
+                self.stored.push((message, tag));
+            }
+            Ok::<_, Violation>(())
+        };
+        let (pulled, joined) = join(first.pull(pull), joining).await;
+        joined?;
+        let pulled = pulled?;
+        let wanted = pull.from + 1;
+        if !pulled.messages.is_empty() || pulled.next != Some(wanted) {
+            return Err(Violation::new(KEPT, format!("member-1 wants offset {wanted}; member-0 got {pulled:?}")));
+        }
+
+        let pull = Pull { from: wanted, ..pull };
+        let began = world.now();
+        let pulled = first.pull(pull).await?;
+        let took = world.now() - began;
+        if pulled != Pulled::empty(response::PULL_NOT_FOUND, wanted) || took.abs_diff(hold) > ROUND_TRIP {
+            return Err(Violation::new(
+                KEPT,
+                format!("a pull at {wanted} got {pulled:?} after {took:.3?} of {hold:?}"),
+            ));
+        }
+
+        let yielding = async {
+            world.sleep(Duration::from_millis(self.random.between(100, 3_000))).await;
+            match self.random.below(3) {
+                0 => second.leave(GROUP).await?,
+                1 => drop(second.ask(heartbeat(second, subscriber(GROUP, &[TOPIC], "a", self.version + 1))).await?),
+                _ => second.remote.disconnect(),
+            }
+            Ok::<_, Violation>(world.now())
+        };
+        let ((pulled, at), yielded) = join(first.pull(pull).map(|pulled| (pulled, world.now())), yielding).await;
+        let pulled = pulled?;
+        let own = (wanted + 1, self.stored[wanted as usize + 1].0);
+        if pulled.messages != [own] || at > yielded? + RECHECK + ROUND_TRIP {
+            return Err(Violation::new(
+                HELD,
+                format!("nobody wants offset {wanted}; member-0 got {pulled:?} at {at:.3?}"),
+            ));
+        }
+        second.leave(GROUP).await
+    }
+
     /// A pull that may not wait, anywhere in the queue or beyond its end.
     async fn read(&mut self) -> Verdict {
         let random = &mut self.random;
         let member = random.below(2) as usize;
         let most = *random.pick(&[1, 2, 32]);
-        let pull =
-            Pull { most, sub_version: self.version, ..pull_one(GROUP, 0, random.below(self.stored.len() as u64 + 2)) };
+        let pull = Pull {
+            most,
+            sub_version: self.version,
+            ..pull_one(GROUPS[member], 0, random.below(self.stored.len() as u64 + 2))
+        };
         let (pull, tag) = match random.below(4) {
             0 => (pull, None),
             1 => (Pull { tags: Some("c"), ..pull }, Some("c")),

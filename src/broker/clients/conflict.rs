@@ -1,5 +1,5 @@
-//! Detects members of one consumer group with different subscriptions. Such a group silently misses messages: a
-//! member is assigned queues of topics that it does not read, or filters out what the others want.
+//! Detects members of one consumer group with different subscriptions. Messages of such a group wait: a member is
+//! assigned queues of topics that it does not read, or stops before what only the others want.
 
 use std::fmt;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ impl fmt::Display for Conflict {
         let second_subscribes = shortened(second_subscribes);
         write!(
             f,
-            "members of group {group} have different subscriptions, both will miss messages: {first} to \
+            "members of group {group} have different subscriptions, so messages can wait: {first} to \
              {first_subscribes}, {second} to {second_subscribes}"
         )
     }

@@ -4,6 +4,7 @@
 //! subscriptions make it flap, with a rebalance each time. Here each member keeps its own, which filters its pulls. The
 //! group's table is their union, with the newest version for each topic.
 
+mod filters;
 mod kept;
 mod mixed;
 mod retry_limits;
@@ -19,6 +20,7 @@ use crate::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, MessageMod
 use crate::proto::filter::{ExpressionType, Filter, FilterError, SubscriptionData};
 use crate::proto::message::names;
 
+pub(crate) use self::filters::GroupFilters;
 pub(crate) use self::kept::CopiedSubscription;
 use self::kept::KeptSubscriptions;
 use self::mixed::Way;
@@ -86,6 +88,8 @@ pub struct Member {
     /// For each topic, whether the member was last seen to pull or to use POP.
     ways: BTreeMap<String, Way>,
     subscriptions: BTreeMap<String, Arc<Subscribed>>,
+    /// The filters of the member's latest reads, for the topics in which they differ from `subscriptions`.
+    read_with: BTreeMap<String, Arc<Subscribed>>,
     fingerprint: i32,
     /// The member's subscriptions as canonical text, for comparing members.
     pub(super) signature: Arc<str>,
@@ -154,6 +158,10 @@ struct Group {
     notify: bool,
     union: BTreeMap<String, Arc<Subscribed>>,
     conflicts: Vec<Conflict>,
+    /// Whether all connections with subscriptions have the same ones, and read by those.
+    is_uniform: bool,
+    /// The topics for which the members have different filters.
+    differing: BTreeMap<String, GroupFilters>,
     /// Whether a warning was logged that some members pull while others use POP.
     is_mix_reported: bool,
     /// The connections of the last few members that have left, the newest first.
@@ -205,6 +213,8 @@ impl ConsumerGroups {
             notify,
             union: BTreeMap::new(),
             conflicts: Vec::new(),
+            is_uniform: true,
+            differing: BTreeMap::new(),
             is_mix_reported: false,
             departed: Vec::new(),
         });
@@ -224,6 +234,7 @@ impl ConsumerGroups {
             is_of_library: data.metaq_library,
             ways: BTreeMap::new(),
             subscriptions: BTreeMap::new(),
+            read_with: BTreeMap::new(),
             fingerprint: 0,
             signature: "".into(),
         });
@@ -484,6 +495,7 @@ impl Member {
             }
         }
         if changed {
+            self.read_with.clear();
             self.signature = signature(self.subscriptions.values().map(|subscribed| &subscribed.data));
         }
         changed
@@ -497,12 +509,12 @@ impl Group {
     }
 
     /// Adds a new member's subscriptions to the group's union without visiting all members, so that N joins do not cost
-    /// N². Does nothing and returns `false` if it is the first member, or subscribes differently from the first.
+    /// N². Does nothing and returns `false` if it is the first member, or if not all subscribe alike.
     fn absorb(&mut self, newcomer: ConnectionId) -> bool {
         let (Some(member), Some((id, first))) = (self.members.get(&newcomer), self.members.first_key_value()) else {
             return false;
         };
-        if *id == newcomer || member.signature != first.signature {
+        if *id == newcomer || member.signature != first.signature || !self.is_uniform {
             return false;
         }
         for (topic, subscribed) in &member.subscriptions {
@@ -517,7 +529,7 @@ impl Group {
     fn is_unaffected_by(&self, left: &Member) -> bool {
         let is_in_union = |(topic, own)| self.union.get::<String>(topic).is_some_and(|newest| Arc::ptr_eq(newest, own));
         let is_alike = self.members.values().next().is_some_and(|first| first.signature == left.signature);
-        self.conflicts.is_empty() && is_alike && !left.subscriptions.iter().any(is_in_union)
+        self.is_uniform && is_alike && !left.subscriptions.iter().any(is_in_union)
     }
 
     /// Recomputes the union of the members' subscriptions, and their conflicts. Returns true if the set of topics
@@ -537,6 +549,7 @@ impl Group {
             out.push(Effect::Report(Report::SubscriptionConflict(conflict.clone())));
         }
         self.conflicts = conflicts;
+        self.compare_filters();
         topics_changed
     }
 

@@ -156,7 +156,7 @@ fn a_conflict_is_reported_at_the_first_heartbeat_and_once() {
         .collect();
     assert_eq!(
         reports,
-        ["members of group g have different subscriptions, both will miss messages: c1 to t1 *, c2 to t2 A||B"]
+        ["members of group g have different subscriptions, so messages can wait: c1 to t1 *, c2 to t2 A||B"]
     );
     for round in 2..5 {
         let (_, first) = broker.beat(1, &consumer("c1", &[("t1", "*", round)]), 0);

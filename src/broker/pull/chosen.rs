@@ -1,8 +1,11 @@
 //! Applies a subscription's filter during a read: to consume queue entries where that suffices, otherwise to records.
 
+use std::collections::BTreeSet;
+
 use crate::broker::BrokerError;
 use crate::broker::modules::{FUEL, Module, Modules};
 use crate::proto::filter::Filter;
+use crate::proto::message::properties;
 use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::{EntryForFilter, MessageFilter};
 
@@ -53,5 +56,36 @@ impl MessageFilter for Chosen<'_> {
 
     fn is_exhausted(&self) -> bool {
         self.fuel >= FUEL
+    }
+}
+
+/// A filter that compares tags as text, and not only by their hash.
+pub(crate) struct ExactTags<'a> {
+    pub chosen: Chosen<'a>,
+    /// The subscribed tags; empty if the filter does not select by tag.
+    pub tags: &'a BTreeSet<String>,
+}
+
+impl ExactTags<'_> {
+    pub(super) fn fuel(&self) -> u64 {
+        self.chosen.fuel
+    }
+}
+
+impl MessageFilter for ExactTags<'_> {
+    fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
+        self.chosen.matches_entry(entry)
+    }
+
+    fn matches_record(&mut self, record: &[u8]) -> bool {
+        if self.tags.is_empty() {
+            return self.chosen.matches_record(record);
+        }
+        let Ok(Parsed::Record(record)) = record::parse(record, BodyCrc::Trust) else { return true };
+        properties::find(&record.properties(), properties::TAGS).is_some_and(|tag| self.tags.contains(tag))
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.chosen.is_exhausted()
     }
 }

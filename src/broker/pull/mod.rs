@@ -2,6 +2,7 @@
 
 mod chosen;
 mod expressions;
+mod shared;
 mod slave;
 #[cfg(test)]
 mod tests;
@@ -19,7 +20,9 @@ use super::topics::TopicView;
 use super::{BrokerError, ConnectionId};
 
 pub use chosen::Chosen;
+pub(crate) use chosen::ExactTags;
 pub use expressions::Expressions;
+pub(crate) use shared::SharedFilter;
 pub use slave::{hold_ms, verdict_by_role};
 pub use verdict::{Answer, Read, ReadStatus, Verdict, report_moved, suggested_broker_id, verdict};
 

@@ -45,8 +45,8 @@ impl Client {
 }
 
 impl SimpleConsumerBuilder {
-    /// Subscribes to a topic with a tag expression: `a || b`, or `*` for all messages. All members of a group need the
-    /// same filter: a message that one member's filter skips is consumed for the whole group.
+    /// Subscribes to a topic with a tag expression: `a || b`, or `*` for all messages. A message that no connected
+    /// member of the group wants is skipped for the whole group.
     pub fn subscribe(mut self, topic: impl Into<String>, tags: impl Into<String>) -> Self {
         self.subscriptions.push((topic.into(), ExpressionType::Tag, tags.into()));
         self

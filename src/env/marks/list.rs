@@ -135,6 +135,7 @@ pub const MARKS: &[&str] = &[
     "a filter module failed on a message",
     // docs/filtering.md
     "the members of a group subscribed differently",
+    "a read stopped before a message that another member wants",
     "a pull came before the heartbeat with its new filter",
     "a pull went on waiting after messages that do not match",
     // docs/growing.md

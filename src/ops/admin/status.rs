@@ -134,6 +134,7 @@ impl Status<'_> {
             health.warnings.extend(half_messages.given_up.warning());
             health.warnings.extend(log.store.holds.warnings());
             health.warnings.extend(crate::ops::misses::warnings(self.tables));
+            health.warnings.extend(self.tables.clients().consumers.filters_warning());
         }
         if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
             health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use super::read::{Candidate, Reading, Subscription};
 use super::sources::Sources;
+use crate::broker::clients::GroupFilters;
 use crate::broker::pop::{Batch, Book, Offer, Terms, Token};
 use crate::env::{Millis, Rng};
 
 /// How often a POP receive checks again, in ms, when it waits for something that sends no wake-up: for the group's
-/// unacknowledged messages to drop below `popOpenMax`, or for this broker to be allowed to deliver FIFO messages.
+/// unacknowledged messages to drop below `popOpenMax`, for this broker to be allowed to deliver FIFO messages, or for
+/// another member to take a message.
 pub(super) const RESCAN_MS: i64 = 100;
 
 /// The messages available to a POP receive at one moment, according to the group's delivery state.
@@ -99,6 +101,7 @@ impl Candidates {
     pub(super) fn reading(
         &mut self,
         subscription: &Arc<Subscription>,
+        group_filters: Option<GroupFilters>,
         messages_max: usize,
         is_ordered: bool,
     ) -> Reading {
@@ -112,6 +115,6 @@ impl Candidates {
             candidates.retain(|candidate| !candidate.offer.due.is_empty());
         }
         let new_max = self.room.min(messages_max - due);
-        Reading { candidates, subscription: Arc::clone(subscription), messages_max, due_max, new_max }
+        Reading { candidates, subscription: Arc::clone(subscription), group_filters, messages_max, due_max, new_max }
     }
 }

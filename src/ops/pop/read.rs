@@ -9,13 +9,14 @@ use futures::future::{FutureExt, select_ok};
 use super::sources::Source;
 use crate::actors::state::{Lane, Log, Node, store_failure};
 use crate::broker::BrokerError;
+use crate::broker::clients::GroupFilters;
 use crate::broker::pop::{Number, Offer, Pick, SPAN_MAX};
-use crate::broker::pull::{Chosen, check_expression};
+use crate::broker::pull::{Chosen, ExactTags, SharedFilter, check_expression};
 use crate::proto::QueueOffset;
 use crate::proto::filter::parse_tags;
 use crate::proto::filter::{ExpressionType, Filter};
-use crate::proto::message::{BodyCrc, Parsed, parse, properties, record};
-use crate::store::{EntryForFilter, MessageFilter, Portion, Presence, ReadLimits, StoreError, Wait};
+use crate::proto::message::{BodyCrc, record};
+use crate::store::{MessageFilter, Portion, Presence, ReadLimits, StoreError, Wait};
 
 /// A record above this size gets a response of its own, because if it is too large for an SDK, the whole response
 /// fails.
@@ -31,6 +32,10 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
+    pub(super) fn is_all(&self) -> bool {
+        self.filter.is_all()
+    }
+
     pub(super) fn compile(
         node: &Node,
         kind: &ExpressionType,
@@ -68,6 +73,8 @@ pub(super) struct Found {
 pub(super) struct Reading {
     pub candidates: Vec<Candidate>,
     pub subscription: Arc<Subscription>,
+    /// The filters of the group's members, if they differ.
+    pub group_filters: Option<GroupFilters>,
     pub messages_max: usize,
     /// The maximum number of redeliveries among the messages to read.
     pub due_max: usize,
@@ -170,6 +177,11 @@ impl Reading {
                 presence => presence?,
             };
             match presence {
+                // Java's client would acknowledge such a redelivery unseen.
+                Presence::Found if self.is_for_others(node, &records[before..]) => {
+                    records.truncate(before);
+                    break;
+                }
                 Presence::Found if room.refuses(records.len() - before) => {
                     records.truncate(before);
                     return Ok(());
@@ -188,6 +200,18 @@ impl Reading {
         }
     }
 
+    fn own_filter<'a>(&'a self, node: &'a Node) -> Option<ExactTags<'a>> {
+        let chosen = Chosen::new(&self.subscription.filter, &node.modules).ok()?;
+        Some(ExactTags { chosen, tags: &self.subscription.tags })
+    }
+
+    /// Whether only other members of the group want this record.
+    fn is_for_others(&self, node: &Node, record: &[u8]) -> bool {
+        let Some(members) = &self.group_filters else { return false };
+        self.own_filter(node)
+            .is_some_and(|mut own| SharedFilter::new(&mut own, members, &node.modules).is_for_others(record))
+    }
+
     fn read_new(
         &self,
         (node, log, wait): (&Node, &Log, Wait),
@@ -195,13 +219,17 @@ impl Reading {
         Found { source, pick, records, .. }: &mut Found,
         room: &mut Room,
     ) -> Result<(), StoreError> {
-        let Ok(chosen) = Chosen::new(&self.subscription.filter, &node.modules) else { return Ok(()) };
+        let Some(mut own) = self.own_filter(node) else { return Ok(()) };
         let portion = Portion { records: room.messages.min(room.new) as u32, bytes: room.bytes as u32 };
         let limits = ReadLimits { records: portion.records, bytes: portion.bytes, recent: portion, cold: portion };
         let before = records.len();
-        let mut filter = ExactTags { chosen, tags: &self.subscription.tags };
+        let mut shared = None;
+        let filter: &mut dyn MessageFilter = match &self.group_filters {
+            Some(members) => shared.insert(SharedFilter::new(&mut own, members, &node.modules)),
+            None => &mut own,
+        };
         let (outcome, is_from_device) =
-            log.store.read_as(wait, &source.queue, QueueOffset(from), &limits, &mut filter, records)?;
+            log.store.read_as(wait, &source.queue, QueueOffset(from), &limits, filter, records)?;
         if is_from_device {
             log.read_ahead(&source.queue, from..outcome.next.0);
         }
@@ -209,7 +237,8 @@ impl Reading {
             records.truncate(before);
             return Ok(());
         }
-        pick.to = outcome.next.0.max(from);
+        let next = shared.and_then(|shared| shared.stop()).unwrap_or(outcome.next);
+        pick.to = next.0.max(from);
         pick.new
             .extend(record::iterate(&records[before..], BodyCrc::Trust).flatten().map(|view| view.queue_offset().0));
         room.take((0, pick.new.len()), records.len() - before);
@@ -247,29 +276,5 @@ impl Room {
         self.due = self.due.saturating_sub(due);
         self.new = self.new.saturating_sub(new);
         self.bytes = self.bytes.saturating_sub(bytes);
-    }
-}
-
-struct ExactTags<'a> {
-    chosen: Chosen<'a>,
-    /// The subscribed tags; empty if the filter does not select by tag.
-    tags: &'a BTreeSet<String>,
-}
-
-impl MessageFilter for ExactTags<'_> {
-    fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
-        self.chosen.matches_entry(entry)
-    }
-
-    fn matches_record(&mut self, record: &[u8]) -> bool {
-        if self.tags.is_empty() {
-            return self.chosen.matches_record(record);
-        }
-        let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else { return true };
-        properties::find(&record.properties(), properties::TAGS).is_some_and(|tag| self.tags.contains(tag))
-    }
-
-    fn is_exhausted(&self) -> bool {
-        self.chosen.is_exhausted()
     }
 }

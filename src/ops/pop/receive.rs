@@ -11,7 +11,7 @@ use super::sources::Sources;
 use super::{Delivery, PopContext, QueueBatch, dead_letters, holder_seen, in_range, retries, wait};
 use crate::actors::broker::role::lease::is_still_master;
 use crate::actors::state::Lane;
-use crate::broker::clients::RetryLimit;
+use crate::broker::clients::{GroupFilters, RetryLimit};
 use crate::broker::flow::SessionFlow;
 use crate::broker::pop::{BATCH_MAX, Hide, INVISIBLE_MS_MAX, Offer, Terms};
 use crate::broker::send_back::is_retry_topic_of;
@@ -157,6 +157,14 @@ impl<'a> Receive<'a> {
         Ok(candidates)
     }
 
+    /// The filters of the group's members, if they differ and this receive could skip a message for them all.
+    fn group_filters(&self) -> Option<GroupFilters> {
+        if self.subscription.is_all() {
+            return None;
+        }
+        self.pop_context.tables.clients().consumers.differing_filters(self.request.group, self.request.topic)
+    }
+
     /// What the group's throttle has to know of a request that takes up to `messages` of the candidates.
     fn available(&self, sources: &Sources, candidates: &Candidates, messages: usize) -> Available {
         let queue = QueueKey::new(Arc::clone(sources.topic.name()), self.request.queue_id.unwrap_or(-1));
@@ -276,8 +284,11 @@ pub(crate) async fn receive(
             }
             candidates.isolate_suspect(&*node.env.rng);
             pause_point!(node.env, ReceiveChosen);
-            let found =
-                candidates.reading(&receive.subscription, messages_max, terms.is_ordered).run(node, log, lane).await?;
+            // A repeated receive gets its batch whatever the other members want.
+            let group_filters = if candidates.repeats.is_none() { receive.group_filters() } else { None };
+            let is_shared = group_filters.is_some();
+            let reading = candidates.reading(&receive.subscription, group_filters, messages_max, terms.is_ordered);
+            let found = reading.run(node, log, lane).await?;
             pause_point!(node.env, ReceiveRead);
             let has_read = !found.is_empty();
             if let Some(delivery) = receive.lease(&sources, &terms, &candidates, found)? {
@@ -291,6 +302,15 @@ pub(crate) async fn receive(
             if has_read && node.now() < scan_until {
                 node.env.clock.yield_now().await;
                 continue;
+            }
+            if is_shared {
+                // The available messages are for other members, whose receives may be next in the line.
+                turn = None;
+                gate.on_read(0);
+                if wait::for_others(pop_context, receive.deadline).await? {
+                    continue;
+                }
+                return Ok(Delivery::default());
             }
             // The available messages could not be delivered yet, so check again shortly.
             candidates = Candidates { changes_at: Some(node.now().plus(RESCAN_MS)), ..Candidates::default() };
@@ -359,7 +379,8 @@ pub(crate) async fn peek(
         unread += source.queue.max().0.saturating_sub(next);
         candidates.push(Candidate { source: source.clone(), number: 0, offer: Offer::default(), new_from: Some(next) });
     }
-    let reading = Reading { candidates, subscription, messages_max, due_max: 0, new_max: messages_max };
+    let reading =
+        Reading { candidates, subscription, group_filters: None, messages_max, due_max: 0, new_max: messages_max };
     let found = reading.run(pop_context.node, pop_context.log, lane).await?;
     let taken: usize = found.iter().map(|found| found.pick.new.len()).sum();
     Ok((found.into_iter().flat_map(|found| found.records).collect(), unread.saturating_sub(taken as u64)))

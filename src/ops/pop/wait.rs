@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::{Either, select};
 
-use super::candidates::Candidates;
+use super::candidates::{Candidates, RESCAN_MS};
 use super::sources::Sources;
 use super::{PopContext, ReceiveRequest};
 use crate::actors::state::receive_lines::{LineKey, Turn, Watch};
@@ -67,6 +67,18 @@ pub(super) async fn at_gate(
         return Ok(false);
     }
     Box::pin(gate.wait(pop_context.tables, pop_context.long_polls, group, available, deadline)).await;
+    Ok(true)
+}
+
+/// Waits briefly, outside the line, for other members to take their messages. Returns `false` if `deadline` had already
+/// passed.
+pub(super) async fn for_others(pop_context: PopContext<'_>, deadline: Millis) -> Result<bool, BrokerError> {
+    let PopContext { node, long_polls, .. } = pop_context;
+    if !may_wait(pop_context, deadline)? {
+        return Ok(false);
+    }
+    let _parked = long_polls.park();
+    node.env.clock.sleep(Duration::from_millis(deadline.since(node.now()).clamp(1, RESCAN_MS as u64))).await;
     Ok(true)
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{ConsumedCache, Pull, Reader};
 use crate::actors::state::{Node, Tables};
-use crate::broker::clients::Member;
+use crate::broker::clients::{ConsumerGroups, GroupFilters, Member};
 use crate::broker::directory::Cache;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::{NEEDS_LITE_CONSUMER, refuse_lite_group};
@@ -14,11 +14,12 @@ use crate::broker::send_back::Keeps;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::config::broker::BrokerConfig;
-use crate::env::BuggifySite;
+use crate::env::{BuggifySite, ConnectionId};
 use crate::ops::group_start::Starts;
 use crate::ops::mixed_members::hand_over_to_puller;
 use crate::ops::offsets::drops_failures;
 use crate::ops::throttle::Gate;
+use crate::proto::filter::Filter;
 use crate::store::{ConsumeQueue, Portion, ReadLimits};
 
 /// The maximum long-polling time of a pull in ms, whatever the request asks for.
@@ -93,7 +94,17 @@ impl Pull {
         let member = clients.consumers.member_over(request.group, request.connection);
         let consumer = member.map_or_else(|| parameters.consumer_before_heartbeat(), Member::reader);
         let is_of_library = member.is_some_and(|member| member.is_of_library);
+        let has_read_with_other_filter = member.is_some_and(Member::has_read_with_other_filter);
         let member = member.map(|member| Arc::clone(&member.client));
+        let puller = (request.group, request.connection);
+        let mut members_filters = group_filters(&clients.consumers, puller, request.topic, &filter);
+        if (members_filters.is_some() || has_read_with_other_filter)
+            && let Some((kind, expression, _)) = request.own_expression()
+        {
+            // The pull must not wait for its own member's subscription.
+            clients.consumers.note_filter(request.group, request.connection, request.topic, &(kind, expression));
+            members_filters = group_filters(&clients.consumers, puller, request.topic, &filter);
+        }
         drop(clients);
 
         tables.note_use(&group);
@@ -163,6 +174,7 @@ impl Pull {
             from: unacked.map_or(parameters.from, |unacked| unacked.start),
             limits,
             filter,
+            group_filters: members_filters,
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
             connection: request.connection,
             lead: arrival.lead(),
@@ -172,6 +184,7 @@ impl Pull {
             deadline: request.may_wait().then(|| now.plus(hold_ms)),
             gate: Gate::new(now),
             is_held: false,
+            is_left_to_others: false,
             settings,
             group,
             topic,
@@ -219,6 +232,22 @@ impl PullParameters<'_> {
             },
         }
     }
+}
+
+/// The filters of a group's members, if they differ and a pull with the filter `own` could skip a message for them all.
+#[inline]
+pub(super) fn group_filters(
+    consumers: &ConsumerGroups,
+    (group, connection): (&str, ConnectionId),
+    topic: &str,
+    own: &Filter,
+) -> Option<GroupFilters> {
+    if own.is_all() {
+        return None;
+    }
+    let filters = consumers.differing_filters(group, topic)?;
+    let reader = consumers.member_over(group, connection).map(Member::reader);
+    (reader != Some(Consumer::Broadcasting)).then_some(filters)
 }
 
 /// Whether a pull for a group without registered members may come from a consumer that has just reconnected, after an

@@ -18,9 +18,10 @@ pub use consumed::ConsumedCache;
 
 use crate::actors::state::{Lane, Log, LongPolls, Node, Settings, Tables, store_failure};
 use crate::broker::admin::statistics::GroupCounters;
+use crate::broker::clients::GroupFilters;
 use crate::broker::groups::GroupView;
 use crate::broker::offsets::{self, Lead};
-use crate::broker::pull::{self, Chosen, Read, ReadStatus, Verdict};
+use crate::broker::pull::{self, Chosen, Read, ReadStatus, SharedFilter, Verdict};
 use crate::broker::role::MASTER_ID;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
@@ -29,7 +30,7 @@ use crate::ops::group_start::Starts;
 use crate::ops::throttle::Gate;
 use crate::proto::QueueOffset;
 use crate::proto::filter::Filter;
-use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
+use crate::store::{self, ConsumeQueue, MessageFilter, ReadLimits, StoreError, Wait};
 
 /// The parts of a broker that pulls use.
 #[derive(Clone, Copy)]
@@ -51,6 +52,8 @@ pub(crate) struct Pull {
     from: i64,
     limits: ReadLimits,
     filter: Arc<Filter>,
+    /// The filters of the group's members, if they differ and this pull could skip what another member wants.
+    group_filters: Option<GroupFilters>,
     /// The subscription version, for a pull that carries no filter expression and uses the one from its consumer's
     /// heartbeats.
     sub_version: Option<i64>,
@@ -69,6 +72,8 @@ pub(crate) struct Pull {
     gate: Gate,
     /// The queue has messages, but the group's pause or rate keeps them from this pull.
     is_held: bool,
+    /// The message at `from` is one that only other members want.
+    is_left_to_others: bool,
 }
 
 /// The result of a pull. The records are in the caller's buffer.
@@ -145,6 +150,7 @@ impl Pull {
             return Ok(self.conclude(reader, read, pull::verdict(&read, false, false)));
         }
         self.is_held = false;
+        self.is_left_to_others = false;
         if self.group.limit().is_set()
             && let Some(attempt) = self.hold(reader, woken)?
         {
@@ -236,16 +242,29 @@ impl Pull {
         if node.env.canary(Canary::WokenUnfiltered) && woken {
             filter = &Filter::ALL;
         }
-        let mut matches = Chosen::new(filter, &node.modules)?;
+        let mut own = Chosen::new(filter, &node.modules)?;
+        let mut shared = None;
+        let matches: &mut dyn MessageFilter = match &self.group_filters {
+            Some(members) => shared.insert(SharedFilter::new(&mut own, members, &node.modules)),
+            None => &mut own,
+        };
         let before = records.len();
         let begun = node.env.clock.monotonic();
         let limits = ReadLimits { records: self.gate.portion().unwrap_or(self.limits.records), ..self.limits };
-        let (outcome, is_from_device) =
-            match log.store.read_as(wait, queue, QueueOffset(from), &limits, &mut matches, records) {
+        let (mut outcome, is_from_device) =
+            match log.store.read_as(wait, queue, QueueOffset(from), &limits, matches, records) {
                 Err(error) if wait == Wait::Never && error.is_cold() => return Ok(None),
                 Err(StoreError::InBucket { .. }) => return Ok(None),
                 read => read.map_err(|error| store_failure(&error))?,
             };
+        if let Some(stop) = shared.and_then(|shared| shared.stop()) {
+            outcome.next = stop;
+            if stop.0 == from {
+                // The pull goes on as at the end of its queue.
+                outcome.status = store::ReadStatus::OffsetOverflowOne;
+                self.is_left_to_others = true;
+            }
+        }
         self.gate.on_read(outcome.records);
         if is_from_device {
             log.read_ahead(queue, from..outcome.next.0);

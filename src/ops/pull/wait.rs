@@ -6,21 +6,30 @@ use std::time::Duration;
 use futures::future::{Either, select};
 use tokio::sync::oneshot;
 
+use super::begin::group_filters;
 use super::{Attempt, Pull, Reader};
 use crate::actors::state::{Tables, store_failure};
 use crate::broker::offsets::{Lead, PullStep, Who};
 use crate::broker::{BrokerError, pull};
-use crate::env::{BuggifySite, Canary};
+use crate::env::{BuggifySite, Canary, Millis};
 use crate::proto::QueueOffset;
 
 /// The longest long poll at a master that is partitioned from its replica group. A consumer switches to the new master
 /// only after its pull has ended.
 const CUT_OFF_WAIT_MS: u64 = 1_000;
+/// How often a pull reads again while it stands before a message that only other members want.
+const LEFT_TO_OTHERS_MS: u64 = 1_000;
 
 impl Pull {
     /// Waits until the queue grows, the group is reset or the pull's time is up, and reads again.
     pub(super) async fn wait(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
-        let timed_out = if self.is_held { Box::pin(self.held(reader)).await? } else { self.parked(reader).await? };
+        let timed_out = if self.is_held {
+            Box::pin(self.held(reader)).await?
+        } else if self.is_left_to_others {
+            Box::pin(self.left_to_others(reader)).await?
+        } else {
+            self.parked(reader).await?
+        };
         if timed_out {
             self.deadline = None;
         }
@@ -33,17 +42,37 @@ impl Pull {
         self.attempt(reader, records, true)
     }
 
-    /// Reloads the pull's filter. The consumer may have widened its subscription while the pull waited, and the old
-    /// filter would skip those messages.
+    /// Reloads the filters. The consumer may have widened its subscription while the pull waited, or a member with
+    /// another filter may have joined. The old filters would skip those messages.
     fn renew_filter(&mut self, tables: &Tables) {
-        let Some(sub_version) = self.sub_version else { return };
-        let member = (&*self.group, self.connection);
-        let subscription = (&**self.topic.name(), sub_version);
-        if let Ok(filter) =
-            pull::registered_filter(&self.settings.pull, member, subscription, &tables.clients().consumers)
+        if self.sub_version.is_none() && self.filter.is_all() {
+            return;
+        }
+        let consumers = &tables.clients().consumers;
+        let topic = &**self.topic.name();
+        if let Some(sub_version) = self.sub_version
+            && let Ok(filter) = pull::registered_filter(
+                &self.settings.pull,
+                (&self.group, self.connection),
+                (topic, sub_version),
+                consumers,
+            )
         {
             self.filter = filter;
         }
+        self.group_filters = group_filters(consumers, (self.group.name(), self.connection), topic, &self.filter);
+    }
+
+    /// Suspends a pull whose next message is for other members. Returns `true` if its long polling has to end.
+    async fn left_to_others(
+        &mut self,
+        Reader { node, tables, long_polls, .. }: Reader<'_>,
+    ) -> Result<bool, BrokerError> {
+        self.check_topic(tables)?;
+        let deadline = self.deadline.unwrap_or(Millis(0));
+        let _parked = long_polls.park();
+        node.env.clock.sleep(Duration::from_millis(deadline.since(node.now()).clamp(1, LEFT_TO_OTHERS_MS))).await;
+        Ok(node.now() >= deadline || node.is_cut_off())
     }
 
     /// Returns the offset to which the group was reset since this pull began, if it was.

@@ -69,6 +69,12 @@ impl Filter {
         }
     }
 
+    /// Whether this is [`Filter::ALL`].
+    #[inline]
+    pub(crate) fn is_all(&self) -> bool {
+        matches!(self, Filter::Tags(TagFilter::All))
+    }
+
     /// Whether a message may match, judging only by the tags code in its consume-queue entry.
     pub fn matches_code(&self, tags_code: i64) -> bool {
         match self {

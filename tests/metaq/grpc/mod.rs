@@ -3,6 +3,7 @@
 mod brokers;
 mod consuming;
 mod decoders;
+mod filters;
 mod limits;
 mod lite;
 mod metrics;

@@ -185,7 +185,7 @@ impl Case<'_> {
             .iter()
             .take(NAMED_MAX)
             .map(|(topics, member)| sentence!("Member {0} subscribes to {1}.", *member, topics));
-        let what = sentence!("The members subscribe differently, so messages are skipped or never read.");
+        let what = sentence!("The members subscribe differently, so messages wait for a member that wants them.");
         let next =
             sentence!("Give all members the same topics and filters, or give each application a group of its own.");
         (kinds.len() > 1).then(|| Finding::new("subscriptions", what, evidence, next))

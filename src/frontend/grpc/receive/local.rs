@@ -17,6 +17,12 @@ pub(super) async fn attempt(
     let Receive { call, pop: request, kind } = receive;
     let pop_context = call.backend().pop_context();
     let connection = &call.connection;
+    pop_context.tables.clients().consumers.note_filter(
+        request.group,
+        call.client.id,
+        request.topic,
+        &request.expression,
+    );
     // Nothing is leased to a peer that does not read.
     let poll = connection.responses.with_room(true, async {
         match kind {

@@ -78,7 +78,11 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
         client_limit: retry_limit::of_receiver(call, &header).await,
     };
     let now = call.backend.node.now();
-    call.backend.tables.clients().consumers.note_receive(request.group, call.connection.id(), request.topic, now);
+    {
+        let consumers = &mut call.backend.tables.clients().consumers;
+        consumers.note_receive(request.group, call.connection.id(), request.topic, now);
+        consumers.note_filter(request.group, call.connection.id(), request.topic, &request.expression);
+    }
     while_permitted(call, pop::receive(call.backend.pop_context(), &call.lane, &request)).await
 }
 

@@ -1,0 +1,81 @@
+//! Pulling members of one group with different filters.
+
+use std::time::Duration;
+
+use metaq::proto::body::{ConsumerData, MessageModel};
+use metaq::proto::filter::{ExpressionType, SubscriptionData};
+use metaq::proto::remoting::{Command, response};
+
+use crate::support::{Broker, Client, bodies, heartbeat, heartbeat_of, messages, next_offset, pull_command};
+
+async fn member(broker: &Broker, name: &str, tags: &str) -> Client {
+    let client = broker.client().await;
+    client.get(heartbeat(name, "cg", "Orders", (tags, 0))).await;
+    client
+}
+
+async fn pull(client: &Client, tags: &str, from: i64) -> Command {
+    let mut command = pull_command("cg", "Orders", from, Duration::ZERO);
+    command.ext.set("subscription", tags);
+    client.ask(command).await
+}
+
+async fn broker_with(tags: &[&str]) -> Broker {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    for tag in tags {
+        client.send("Orders", tag, &[("TAGS", tag)]).await;
+    }
+    broker
+}
+
+async fn warns(client: &Client) -> bool {
+    client.runtime_info().await.values().any(|text| text.contains("group cg have different filters for Orders"))
+}
+
+#[tokio::test]
+async fn a_pull_stops_before_a_message_that_only_another_member_wants() {
+    let broker = broker_with(&["other", "paid", "refunded", "paid"]).await;
+    let old = member(&broker, "old", "paid").await;
+    let new = member(&broker, "new", "paid || refunded").await;
+    let pulled = pull(&old, "paid", 0).await;
+    assert_eq!((bodies(&messages(&pulled.body)), next_offset(&pulled)), (vec!["paid"], 2));
+    let pulled = pull(&old, "paid", 2).await;
+    assert_eq!((pulled.code, next_offset(&pulled)), (response::PULL_NOT_FOUND, 2));
+    assert!(warns(&old).await);
+    assert_eq!(bodies(&messages(&pull(&new, "paid || refunded", 2).await.body)), ["refunded", "paid"]);
+
+    old.get(heartbeat("old", "cg", "Orders", ("refunded||paid", 1))).await;
+    assert!(!warns(&old).await);
+}
+
+#[tokio::test]
+async fn no_pull_waits_for_a_former_connection_or_a_broadcasting_member() {
+    let broker = broker_with(&["refunded", "paid"]).await;
+    let _former = member(&broker, "a", "paid || refunded").await;
+    let current = member(&broker, "a", "paid").await;
+    let subscription_data_set = vec![SubscriptionData::new("Orders", ExpressionType::Tag, "other", 0).unwrap()];
+    let message_model = MessageModel::Broadcasting;
+    let data =
+        ConsumerData { group_name: "cg".into(), message_model, subscription_data_set, ..ConsumerData::default() };
+    let broadcaster = broker.client().await;
+    broadcaster.get(heartbeat_of("b", data)).await;
+    assert!(!warns(&current).await);
+    assert_eq!(bodies(&messages(&pull(&current, "paid", 0).await.body)), ["paid"]);
+
+    let _wide = member(&broker, "c", "paid || refunded").await;
+    assert!(warns(&current).await);
+    assert_eq!(next_offset(&pull(&broadcaster, "other", 0).await), 2);
+}
+
+/// Java's `DefaultMQPullConsumer` subscribes to `*`, and names its tags in each pull.
+#[tokio::test]
+async fn no_pull_waits_for_the_subscription_of_its_own_member() {
+    let broker = broker_with(&["refunded", "paid"]).await;
+    let _other = member(&broker, "other", "paid").await;
+    let puller = member(&broker, "puller", "*").await;
+    assert_eq!(bodies(&messages(&pull(&puller, "paid", 0).await.body)), ["paid"]);
+    assert!(!warns(&puller).await);
+    pull(&puller, "*", 0).await;
+    assert!(warns(&puller).await);
+}
