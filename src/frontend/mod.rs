@@ -52,6 +52,7 @@ pub(crate) struct Backend {
     pub role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
+    reply_links: remoting::ReplyLinks,
     /// The clients of the gRPC port.
     grpc: Arc<grpc::Clients>,
     /// The memory that all connections share, once the broker listens.
@@ -83,6 +84,7 @@ impl Backend {
             peers: Peers::new(vec![Arc::clone(&remoting) as _, Arc::clone(&grpc) as _]),
             grpc,
             remoting,
+            reply_links: remoting::ReplyLinks::default(),
             budget: OnceLock::new(),
             retries: RetryCounter::default(),
             waiting: WaitingCounter::default(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::{FutureExt, Shared};
 
-use super::{NoRequests, OwnedConnection, connect};
+use super::{NoRequests, OwnedConnection, Request, connect};
 use crate::env::{BoxFuture, Env};
 use crate::proto::remoting::Command;
 
@@ -55,8 +55,13 @@ impl Remote {
     }
 
     pub(crate) async fn call(&self, request: Command, limit: Duration) -> Result<Command, String> {
+        self.send(request.into(), limit).await
+    }
+
+    /// Like [`Remote::call`], also for a request that is forwarded.
+    pub(crate) async fn send(&self, request: Request, limit: Duration) -> Result<Command, String> {
         let connection = self.connection().await?;
-        let response = connection.call(&*self.env.clock, request, limit).await;
+        let response = connection.call_until(request, self.env.clock.monotonic().saturating_add(limit)).await;
         let mut link = self.link();
         let is_used = |link: &Link| matches!(link.attempt.peek(), Some(Ok(open)) if Arc::ptr_eq(open, &connection));
         match link.as_mut().filter(|link| is_used(link)) {

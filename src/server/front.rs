@@ -25,8 +25,14 @@ pub(super) struct Front {
     grpc_address: Option<SocketAddr>,
     /// The gRPC port of the current run.
     grpc: Mutex<Option<GrpcPort>>,
-    /// `None` without failover.
-    member: Option<Member>,
+    remoting: Remoting,
+}
+
+/// What serves the remoting ports.
+enum Remoting {
+    /// Without failover.
+    Direct(Arc<BrokerService>),
+    Member(Member),
 }
 
 /// The parts that a broker with failover keeps while it reopens its store, so that they serve the next run too.
@@ -47,20 +53,27 @@ impl Front {
         let threads = backend.node.settings().extra.session_thread_count(env.net.cores());
         let threads = Arc::new(SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?);
         let grpc_address = grpc.as_ref().map(|grpc| grpc.local_addr()).transpose()?;
-        let ((listener, old_clients), grpc, member) = match &backend.node.failover {
+        let ((listener, old_clients), grpc, remoting) = match &backend.node.failover {
             None => {
                 let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
                 let grpc = grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads));
-                (listen(env, backend, listener, service).await?, grpc, None)
+                (listen(env, backend, listener, Arc::clone(&service)).await?, grpc, Remoting::Direct(service))
             }
             Some(failover) => {
                 let service = MemberService::start(backend, failover, Arc::clone(&threads));
                 let kept = grpc.zip(grpc_address).map(|(grpc, address)| KeptListener(Arc::new(grpc.into()), address));
                 let member = Member { service: Arc::clone(&service), threads, grpc: Mutex::new(kept) };
-                (listen(env, backend, listener, service).await?, member.serve_grpc(backend), Some(member))
+                (listen(env, backend, listener, service).await?, member.serve_grpc(backend), Remoting::Member(member))
             }
         };
-        Ok(Front { listener, old_clients, grpc_address, grpc: Mutex::new(grpc), member })
+        Ok(Front { listener, old_clients, grpc_address, grpc: Mutex::new(grpc), remoting })
+    }
+
+    fn member(&self) -> Option<&Member> {
+        match &self.remoting {
+            Remoting::Member(member) => Some(member),
+            Remoting::Direct(_) => None,
+        }
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -78,7 +91,7 @@ impl Front {
     /// Gives a gRPC port to a broker with failover that has started without one.
     #[cfg(feature = "tokio")]
     pub(super) fn take_grpc(&self, backend: &Arc<Backend>, listener: Box<dyn Listener>, address: SocketAddr) {
-        if let Some(member) = &self.member {
+        if let Some(member) = self.member() {
             *lock(&member.grpc) = Some(KeptListener(Arc::new(listener.into()), address));
             *lock(&self.grpc) = member.serve_grpc(backend);
         }
@@ -87,7 +100,7 @@ impl Front {
     /// Detaches the ports from the current run of a broker with failover. Remoting connections stay open, and gRPC
     /// connections end with GOAWAY. Sends in flight keep the run alive until its log writer has responded or stopped.
     pub(super) async fn detach(&self) {
-        if let Some(member) = &self.member {
+        if let Some(member) = self.member() {
             member.service.detach().await;
             self.drain_grpc(DETACH_LIMIT).await;
         }
@@ -95,21 +108,23 @@ impl Front {
 
     /// Attaches the ports to the next run.
     pub(super) async fn attach(&self, backend: &Arc<Backend>) {
-        if let Some(member) = &self.member {
+        if let Some(member) = self.member() {
             self.drain_grpc(DETACH_LIMIT).await;
             member.service.attach(backend);
             *lock(&self.grpc) = member.serve_grpc(backend);
         }
     }
 
-    /// Stops accepting, and closes each connection after its outstanding responses. Each port gets at most `limit`.
+    /// Ends the long polls, stops accepting, and closes each connection after its outstanding responses. Each port gets
+    /// at most `limit`.
     pub(super) async fn drain(&self, limit: Duration) {
-        if let Some(member) = &self.member {
+        if let Some(member) = self.member() {
             lock(&member.grpc).take();
         }
         self.drain_grpc(limit).await;
-        if let Some(member) = &self.member {
-            member.service.give_notice().await;
+        match &self.remoting {
+            Remoting::Direct(service) => service.give_notice().await,
+            Remoting::Member(member) => member.service.give_notice().await,
         }
         self.listener.drain(limit).await;
         if let Some(old_clients) = &self.old_clients {

@@ -12,6 +12,7 @@ mod lookups;
 mod refusals;
 mod relays;
 mod replication;
+pub mod replies;
 mod resets;
 mod retries;
 mod routes;

@@ -12,6 +12,7 @@ mod roles;
 mod settings;
 mod group_starts;
 mod silent_loss;
+mod stopping;
 mod storage;
 mod tools;
 mod undelivered;

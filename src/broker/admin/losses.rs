@@ -26,11 +26,20 @@ pub(crate) enum Loss {
     HalfMessage,
     /// Recovery skipped a corrupt part of the log. It counts as one message, since its records cannot be told apart.
     Recovery,
+    /// A reply's requester is connected to no replica group, or has not taken the reply.
+    Reply,
 }
 
 impl Loss {
-    pub(crate) const ALL: [Loss; 6] =
-        [Loss::OneWaySend, Loss::NoRetryQueue, Loss::Unacknowledged, Loss::Delayed, Loss::HalfMessage, Loss::Recovery];
+    pub(crate) const ALL: [Loss; 7] = [
+        Loss::OneWaySend,
+        Loss::NoRetryQueue,
+        Loss::Unacknowledged,
+        Loss::Delayed,
+        Loss::HalfMessage,
+        Loss::Recovery,
+        Loss::Reply,
+    ];
 
     /// The value of the metrics' label `cause`.
     pub(crate) fn name(self) -> &'static str {
@@ -41,11 +50,13 @@ impl Loss {
             Loss::Delayed => "delayed",
             Loss::HalfMessage => "halfMessage",
             Loss::Recovery => "recovery",
+            Loss::Reply => "reply",
         }
     }
 
     fn warning(self, recent: &RecentCounts, now: Millis) -> Option<String> {
-        let count = recent.summary(if self == Loss::OneWaySend { "producer" } else { "consumer" }, now)?;
+        let kind = if matches!(self, Loss::OneWaySend | Loss::Reply) { "producer" } else { "consumer" };
+        let count = recent.summary(kind, now)?;
         let what = match self {
             Loss::OneWaySend => "one-way sends were refused, and are lost",
             Loss::NoRetryQueue => "failed messages had no retry queue, and are lost",
@@ -53,6 +64,7 @@ impl Loss {
             Loss::Delayed => "delayed or timed messages are lost",
             Loss::HalfMessage => "half messages are lost",
             Loss::Recovery => "corrupt parts of the log were skipped at the start",
+            Loss::Reply => "replies did not reach their requesters",
         };
         let next = match self {
             Loss::NoRetryQueue => "set `--retry-queues` with `metaq group update`",
@@ -153,7 +165,7 @@ mod tests {
         losses.on_dead_letter("g", Millis(0));
         let warnings = [599_999, 600_000, 3_599_999, 3_600_000].map(|now| losses.warnings(Millis(now)).len());
         assert_eq!(warnings, [4, 3, 3, 0]);
-        assert_eq!(Loss::ALL.map(|loss| losses.recent(loss, Millis(3_600_000))), [0; 6]);
-        assert_eq!(Loss::ALL.map(|loss| losses.total(loss)), [0, 0, 5, 3, 4, 0]);
+        assert_eq!(Loss::ALL.map(|loss| losses.recent(loss, Millis(3_600_000))), [0; 7]);
+        assert_eq!(Loss::ALL.map(|loss| losses.total(loss)), [0, 0, 5, 3, 4, 0, 0]);
     }
 }

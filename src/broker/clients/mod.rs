@@ -6,6 +6,7 @@ mod consumers;
 mod heartbeat;
 mod notices;
 mod producers;
+mod requesters;
 #[cfg(test)]
 mod tests;
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::broker::ConnectionId;
 use crate::env::Millis;
 
+use super::requesters::EarlyRequesters;
 use super::{Connection, EXPIRY_MS, Expired};
 
 /// One member of a producer group.
@@ -29,6 +30,7 @@ pub struct ProducerGroups {
     clients: BTreeMap<Arc<str>, Vec<ConnectionId>>,
     /// By address: the connections that sent a half message before their first heartbeat, and when they last did.
     early_senders: BTreeMap<SocketAddr, (ConnectionId, Millis)>,
+    early_requesters: EarlyRequesters,
     count: usize,
     limit: usize,
 }
@@ -40,6 +42,7 @@ impl ProducerGroups {
             connections: BTreeMap::new(),
             clients: BTreeMap::new(),
             early_senders: BTreeMap::new(),
+            early_requesters: EarlyRequesters::default(),
             count: 0,
             limit,
         }
@@ -57,6 +60,7 @@ impl ProducerGroups {
             return false;
         }
         self.early_senders.remove(&connection.peer);
+        self.early_requesters.remove(id);
         let group: Arc<str> = group.into();
         let (client, groups) = self.connections.entry(id).or_insert_with(|| (client.into(), BTreeSet::new()));
         groups.insert(group.clone());
@@ -93,12 +97,14 @@ impl ProducerGroups {
     }
 
     pub(super) fn on_connection_closed(&mut self, connection: ConnectionId) {
+        self.early_requesters.remove(connection);
         let groups = self.connections.get(&connection).map(|(_, groups)| groups.clone()).unwrap_or_default();
         groups.iter().for_each(|group| self.unregister(group, connection));
     }
 
     pub(super) fn expire(&mut self, now: Millis) -> Vec<Expired> {
         self.early_senders.retain(|_, (_, sent)| now.since(*sent) <= EXPIRY_MS);
+        self.early_requesters.expire(now);
         let mut gone = Vec::new();
         for (group, members) in &self.groups {
             for (connection, member) in members {
@@ -148,7 +154,19 @@ impl ProducerGroups {
         members.values().nth((random % members.len().max(1) as u64) as usize)
     }
 
-    /// The connection of a client, to push a reply to.
+    /// A connection has sent a request message, whose reply is for `client`.
+    pub(crate) fn on_request(&mut self, connection: ConnectionId, client: &str, now: Millis) {
+        if !self.knows(connection) {
+            self.early_requesters.note(connection, client, now);
+        }
+    }
+
+    /// The connection to push a client's reply to. A heartbeat counts before a request that only names the client.
+    pub(crate) fn requester(&self, client: &str) -> Option<ConnectionId> {
+        self.connection_of(client).or_else(|| self.early_requesters.connection_of(client))
+    }
+
+    /// The connection that has last registered this client id by a heartbeat.
     pub fn connection_of(&self, client: &str) -> Option<ConnectionId> {
         self.clients.get(client)?.last().copied()
     }

@@ -155,6 +155,8 @@ impl SendRules {
             wait_store: found.wait_store,
             unique_key: found.unique_key,
             keys: found.keys,
+            // A request that a broker has stamped was consumed, and is sent on by another client.
+            requester: if found.stamped { None } else { found.reply_to },
             delay: None,
             half: None,
             lite: lite_topic.map(|name| Lite { name, ending: lite::ending(request.topic, name) }),

@@ -37,6 +37,8 @@ pub struct SendPlan<'a> {
     pub unique_key: Option<&'a str>,
     /// KEYS as the client sent it.
     pub keys: Option<&'a str>,
+    /// The sender's client id, if the message is a request that waits for a reply.
+    pub(crate) requester: Option<&'a str>,
     pub(super) delay: Option<Delay<'a>>,
     pub(super) half: Option<Half<'a>>,
     pub(super) lite: Option<Lite<'a>>,

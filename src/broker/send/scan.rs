@@ -76,6 +76,8 @@ pub(super) struct Found<'a> {
     /// Whether the message names a producer group, which a half message needs for back-checks.
     pub(super) has_group: bool,
     pub(super) keys: Option<&'a str>,
+    /// The client that waits for a reply to this message.
+    pub(super) reply_to: Option<&'a str>,
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
     pub(super) has_reserved: bool,
@@ -107,6 +109,7 @@ impl<'a> Found<'a> {
             transaction: false,
             has_group: false,
             keys: None,
+            reply_to: None,
             has_timer: false,
             timer: TimerAsk::default(),
             has_reserved: false,
@@ -130,6 +133,7 @@ impl<'a> Found<'a> {
                 properties::TRANSACTION_PREPARED => found.transaction = value.eq_ignore_ascii_case("true"),
                 properties::PRODUCER_GROUP => found.has_group = true,
                 properties::KEYS => found.keys = Some(value),
+                properties::REPLY_TO_CLIENT => found.reply_to = Some(value),
                 properties::PRIORITY => {
                     found.unserved = Some("the property _SYS_MSG_PRIORITY_ is not supported in a batch")
                 }

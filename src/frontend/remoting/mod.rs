@@ -9,9 +9,12 @@ mod owed;
 mod paced;
 mod pull;
 pub(crate) mod relay;
+mod reply_links;
 pub(crate) mod responses;
 mod send;
 pub(crate) mod service;
+mod stop_notice;
 mod store_host;
 
 pub(super) use connections::Connections;
+pub(super) use reply_links::ReplyLinks;

@@ -68,7 +68,7 @@ impl Owed {
 #[derive(Clone, Default)]
 pub(super) struct RunEnd(Option<Arc<Changes>>);
 
-type Later = BoxFuture<'static, Option<Answer>>;
+pub(super) type Later = BoxFuture<'static, Option<Answer>>;
 
 impl RunEnd {
     pub(super) fn new() -> RunEnd {

@@ -109,7 +109,7 @@ fn serve(
             let finished =
                 finish(Arc::clone(backend), connection.lane.unmetered(), (pull, host), Attempt::Wait, reply, ticket());
             let owed = Owed { reply, long_poll: Some(LongPoll::Pull { offset }) };
-            output.hold(connection.run_end.guard(Some(owed), Box::pin(finished)));
+            connection.hold_poll(owed, Box::pin(finished), output);
         }
         Ok(Attempt::Cold) => {
             out.truncate(start);

@@ -9,10 +9,11 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use super::gate::{Admitted, Gate};
-use super::owed::{Owed, RunEnd};
+use super::owed::{Later, Owed, RunEnd};
 use super::paced::Paced;
 use super::relay::held::requests_in;
 use super::responses::{ReplyTo, refusal};
+use super::stop_notice::{NOTICE, StopNotice, is_poll};
 use super::store_host::StoreHost;
 use super::{handlers, link_probes, pull, send};
 use crate::access::requests::is_between_servers;
@@ -45,6 +46,7 @@ pub struct BrokerService {
     cached: Arc<Gauge>,
     threads: Arc<SessionThreads>,
     end: RunEnd,
+    stop_notice: StopNotice,
 }
 
 /// The state of one remoting connection, with its lookup caches.
@@ -76,6 +78,7 @@ pub struct BrokerConnection {
     /// `None` if access control is off.
     gate: Option<Box<Gate>>,
     pub(super) run_end: RunEnd,
+    stop_notice: StopNotice,
     callers: Callers,
     paced: Paced,
     has_named_namespace: bool,
@@ -114,6 +117,13 @@ fn is_retry(head: &Head<'_>) -> bool {
 }
 
 impl BrokerConnection {
+    /// Holds the response to a long poll, until the run ends or the broker stops at the latest. A relay ends its
+    /// client's polls itself when this broker stops, and sends the next ones to the new master.
+    pub(super) fn hold_poll(&self, owed: Owed, answer: Later, output: &mut Output) {
+        let answer = if self.is_relayed { answer } else { self.stop_notice.guard(owed.reply, answer) };
+        output.hold(self.run_end.guard(Some(owed), answer));
+    }
+
     /// Removes and returns the first send that waits for its user's rate limit.
     pub(super) fn pop_waiting(&mut self, output: &mut Output) -> Option<Vec<u8>> {
         let frame = self.paced.pop()?;
@@ -154,7 +164,8 @@ impl BrokerService {
 
     fn within(backend: Arc<Backend>, budget: Arc<Budget>, end: RunEnd) -> Self {
         backend.budget.get_or_init(|| Arc::clone(&budget));
-        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: Arc::default(), end }
+        let cached = Gauge::new(CACHED_BYTES_MAX);
+        BrokerService { backend, budget, cached, threads: Arc::default(), end, stop_notice: StopNotice::default() }
     }
 
     pub(super) fn budget_of(node: &Node) -> Arc<Budget> {
@@ -174,6 +185,20 @@ impl BrokerService {
     /// Ends all requests in progress, except sends that are already at the log writer.
     pub(super) fn end_run(&self) {
         self.end.reach();
+    }
+
+    /// Fails the long polls that wait, and all later polls.
+    pub(super) fn end_polls(&self) {
+        self.stop_notice.give();
+    }
+
+    /// Ends the consumers' polls, and goes on for a moment to refuse those on their way. Call it before the ports close.
+    pub(crate) async fn give_notice(&self) {
+        self.end_polls();
+        let is_needed = self.stop_notice.has_consumers() && !self.backend.connections().is_empty();
+        if is_needed {
+            self.node().env.clock.sleep(NOTICE).await;
+        }
     }
 
     /// Takes a connection out of a run that has ended. Its client keeps its locks for the next run.
@@ -390,6 +415,13 @@ impl BrokerService {
             self.backend.note_namespace(&namespace.str());
         }
         let reply = ReplyTo::new(head, frame);
+        if is_poll(head.code)
+            && !connection.is_relayed
+            && let Err(refusal) = self.stop_notice.admit()
+        {
+            reply.write(&mut output.bytes, &refusal);
+            return Ok(());
+        }
         match head.code {
             request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
                 let caller = admitted.as_ref().map(|admitted| &admitted.caller);
@@ -426,7 +458,7 @@ impl BrokerService {
                     command,
                     ticket: admitted.map(Admitted::ticket),
                 };
-                let owed = Some(Owed::of(head, frame));
+                let owed = Owed::of(head, frame);
                 let stopwatch = Stopwatch::start(&self.backend.node, Protocol::Remoting, head.code);
                 let finish = move || {
                     if let Some(stopwatch) = &stopwatch {
@@ -436,7 +468,7 @@ impl BrokerService {
                 };
                 if matches!(head.code, request::POP_MESSAGE | request::POP_LITE_MESSAGE) {
                     let received = handlers::pop::receive(call, reply).inspect(|_| finish());
-                    output.hold(self.end.guard(owed, Box::pin(received)));
+                    connection.hold_poll(owed, Box::pin(received), output);
                     return Ok(());
                 }
                 let on_success = ReplyTo::of_success(head, frame);
@@ -446,11 +478,10 @@ impl BrokerService {
                     let reply = if response.code == response::SUCCESS { on_success } else { reply };
                     reply.answer(response)
                 });
-                match head.code {
-                    request::NOTIFICATION | request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
-                        output.hold(self.end.guard(owed, answer))
-                    }
-                    _ => output.later(self.end.guard(owed, answer)),
+                if is_poll(head.code) {
+                    connection.hold_poll(owed, answer, output);
+                } else {
+                    output.later(self.end.guard(Some(owed), answer));
                 }
             }
         }
@@ -530,6 +561,7 @@ impl Service for BrokerService {
             lane: self.backend.log.cold_reads.lane(Some(Arc::clone(self.budget.unwritten()))),
             gate: Gate::new(&self.backend.node.access),
             run_end: self.end.clone(),
+            stop_notice: self.stop_notice.clone(),
         }
     }
 

@@ -172,6 +172,9 @@ impl<R: ReplyToken> SendBatch<R> {
             writer.half_messages.check_room(queue.max(), settings.config.half_messages_max)?;
             sender = sender_of_half(writer, message);
         }
+        if let Some(client) = plan.requester {
+            writer.tables.clients().producers.on_request(message.connection, client, node.now());
+        }
         let mut edits = plan.edits(&settings.send, made);
         if let Some(sender) = &sender {
             edits.push(Edit::Set(properties::TRANSACTION_SENDER, sender));

@@ -10,7 +10,10 @@ use tempfile::TempDir;
 
 use super::tls::Authority;
 use super::{INNER, LONG, PROTECTED, User, about_user, policy, protected};
-use crate::support::{Broker, Client, eventually, pull_command, put, query_route, send_command};
+use crate::cluster::replies::{REPLIES, reply_to};
+use crate::support::{
+    Broker, Client, Cluster, eventually, producer_heartbeat, pull_command, put, query_route, send_command,
+};
 
 /// Returns it with the line by which brokers find it.
 pub(super) async fn nameserver(data: &TempDir, settings: &str) -> (NameServerHandle, String) {
@@ -156,4 +159,31 @@ async fn the_replication_port_serves_only_members() {
     let open = Broker::start("").await;
     open.client().await.send("Orders", "a book", &[]).await;
     has_log(&slave_of(&open, 1, INNER).await, &open).await;
+}
+
+#[tokio::test]
+async fn a_reply_is_passed_on_with_the_rights_of_its_sender() {
+    let cluster = Cluster::start(2, &format!("{PROTECTED}{INNER}")).await;
+    cluster.wait_route(REPLIES, &["broker-a", "broker-b"]).await;
+    let [first, second] = [0, 1].map(|index| cluster.broker(index));
+    let requester = User::of(second, "admin").await;
+    let admin = User::of(first, "admin").await;
+    let create = |name| about_user(request::AUTH_CREATE_USER, name, json!({ "password": "secret of service" }));
+    // A new broker takes no user until it has copied those of the other.
+    for (admin, name) in [(&admin, "first"), (&requester, "second")] {
+        eventually(async || admin.ask(create(name)).await.code == response::SUCCESS).await;
+    }
+    for admin in [&admin, &requester] {
+        admin.get(create("service")).await;
+    }
+    requester.get(producer_heartbeat("asker", "pg")).await;
+    let may_reply = policy("service", &[&format!("Allow Pub Topic:{REPLIES}")]);
+    admin.get(may_reply.clone()).await;
+
+    let replier = User::of(first, "service").await;
+    assert_eq!(replier.ask(reply_to("asker")).await.code, response::SYSTEM_ERROR, "the second broker refuses it");
+    requester.get(may_reply).await;
+    replier.get(reply_to("asker")).await;
+    let pushed = requester.client.asked(request::PUSH_REPLY_MESSAGE_TO_CLIENT);
+    assert_eq!(Vec::from_iter(pushed.iter().map(|push| push.ext("AccessKey"))), [None]);
 }

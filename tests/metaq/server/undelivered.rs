@@ -9,6 +9,7 @@ use std::time::Duration;
 use metaq::proto::body::{SubscriptionGroupConfig, to_vec};
 use metaq::proto::remoting::{Command, request};
 
+use crate::cluster::replies::reply_to;
 use crate::cluster::transactions::{member, send_half};
 use crate::store::support::failing_world;
 use crate::support::{Broker, Cluster, Tools, create_group, create_topic, delete_topic, eventually, send_command};
@@ -113,6 +114,13 @@ async fn the_table_of_ways_agrees_with_the_alerts_the_metrics_and_the_reference(
     let (_, group) = rules.split_once("- name: metaq-undelivered").unwrap();
     let alerts = group.split("- name: ").next().unwrap().split("- alert: ").skip(1).filter_map(|it| it.lines().next());
     assert_eq!(BTreeSet::from_iter(ways.iter().map(|way| way.alert.as_str())), BTreeSet::from_iter(alerts));
+}
+
+#[tokio::test]
+async fn a_reply_without_a_requester_is_reported() {
+    let broker = Broker::start("").await;
+    assert_eq!(broker.client().await.ask(reply_to("gone")).await.code, 1);
+    reports(&broker, "replies did not reach their requesters: 1, of the producer groups", 1).await;
 }
 
 #[tokio::test]

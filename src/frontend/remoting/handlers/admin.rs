@@ -3,7 +3,7 @@
 use std::future::Future;
 
 use super::users::forward;
-use super::{Call, Refused, json};
+use super::{Call, PASSED_ON, Refused, json};
 use crate::access::shown;
 use crate::actors::state::SettingsError;
 use crate::broker::{BrokerError, Effect, attributes};
@@ -24,9 +24,6 @@ use crate::proto::remoting::requests::{
     MASTER_ONLY, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
 };
 use crate::proto::remoting::{Response, request, response};
-
-/// The field that marks a request which a slave has forwarded to its master.
-const PASSED_ON: &str = "passedOn";
 
 /// UPDATE_AND_CREATE_TOPIC (17): creates a topic or changes its settings.
 pub async fn update_topic(call: &Call) -> Result<Response, Refused> {

@@ -5,16 +5,22 @@ use std::time::Duration;
 
 use futures::future::{OptionFuture, join};
 
-use super::{Call, Refused};
+use super::{Call, PASSED_ON, Refused};
+use crate::access::Caller;
 use crate::actors::state::{Settings, store_failure};
+use crate::broker::admin::losses::Loss;
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
 use crate::env::{Canary, Millis, Point};
+use crate::frontend::Backend;
+use crate::frontend::forwarding::client_address;
 use crate::frontend::remoting::responses::send_refusal;
 use crate::frontend::remoting::send::message;
+use crate::net::CallError;
 use crate::ops::send::tags_code;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, encode_record, ids};
+use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::requests::{PushReplyMessage, SendHeader, SendResponse};
 use crate::proto::remoting::{Command, Response, request, response};
 use crate::store::AppendBatch;
@@ -22,14 +28,36 @@ use crate::store::AppendBatch;
 /// How long the requesting client may take to confirm a reply.
 const PUSH_LIMIT: Duration = Duration::from_secs(10);
 
-/// SEND_REPLY_MESSAGE (324) and its V2 (325): delivers a reply. If the requester is not connected, the reply is still
-/// stored, and its sender gets an error.
+/// Why a reply has not reached its requester.
+#[derive(Debug, thiserror::Error)]
+enum Undelivered {
+    #[error("reply message properties[{}] is null", properties::REPLY_TO_CLIENT)]
+    NoRequester,
+    #[error("push reply message fail, channel of <{client}> not found.")]
+    NotConnected { client: String },
+    #[error("push reply message to <{client}> fail: {why}")]
+    NotTaken { client: String, why: String },
+}
+
+impl From<Undelivered> for Response {
+    fn from(undelivered: Undelivered) -> Response {
+        Response::error(response::SYSTEM_ERROR, undelivered.to_string())
+    }
+}
+
+/// SEND_REPLY_MESSAGE (324) and its V2 (325): delivers a reply. If the requester is connected to no replica group, the
+/// reply is still stored, and its sender gets an error.
 pub async fn reply(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = SendHeader::decode(call.command.code, &ext)?;
     let text = header.properties.str();
     let backend = &call.backend;
     let settings = backend.node.settings();
+    if call.command.ext(PASSED_ON).is_some() {
+        // The broker that has passed the reply on also stores and counts it.
+        settings.send.check_body(&call.command.body)?;
+        return Ok(push(call, &header, &text).await.map_or_else(Response::from, |()| Response::success()));
+    }
     let mut effects = Vec::new();
     let encoded = encode(call, &settings, &header, &text, &mut effects);
     backend.tables.apply(effects).await?;
@@ -38,11 +66,8 @@ pub async fn reply(call: &Call) -> Result<Response, Refused> {
     let storing = OptionFuture::from(
         settings.config.store_reply_message_enable.then(|| backend.log.append_one(Point::Reply, batch)),
     );
-    let (pushed, stored) = join(push(call, &header, &text), storing).await;
-    let mut answer = match pushed {
-        Ok(()) => Response::success(),
-        Err(what) => Response::error(response::SYSTEM_ERROR, what),
-    };
+    let (pushed, stored) = join(Box::pin(deliver(call, &header, &text)), storing).await;
+    let mut answer = pushed.map_or_else(Response::from, |()| Response::success());
     let stored =
         stored.and_then(|stored| stored.inspect_err(|error| tracing::warn!(%error, "a reply was not stored")).ok());
     let message_id = stored.map(|stored| ids::offset_message_id(backend.node.advertised, stored.physical));
@@ -104,19 +129,48 @@ fn encode(
     Ok((batch, plan.reply_queue_id))
 }
 
-/// Pushes the reply to the requesting client (request 326). The error says why it was not delivered.
-async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), String> {
+/// Delivers the reply from this broker or through another. Counts it as lost if that fails.
+async fn deliver(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), Undelivered> {
+    let node = &call.backend.node;
+    let Err(undelivered) = push(call, header, text).await else { return Ok(()) };
+    if matches!(undelivered, Undelivered::NotConnected { .. }) && pass_on(call, &header.topic).await {
+        return Ok(());
+    }
+    if node.losses.add(Loss::Reply, &header.producer_group, 1, node.now()) {
+        let reason = format!("{:.300}", undelivered.to_string());
+        tracing::warn!(
+            group = format!("{:.255}", header.producer_group),
+            reason,
+            "a reply did not reach its requester"
+        );
+    }
+    Err(undelivered)
+}
+
+/// Returns whether another broker of the reply's topic has delivered the reply. Each checks the replier's rights.
+async fn pass_on(call: &Call, topic: &str) -> bool {
+    let Backend { node, routes, reply_links, .. } = &*call.backend;
+    let route = routes.of_own(node, topic).await;
+    let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
+    let command = caller.forwarded(&node.env, call.command.clone().with(PASSED_ON, "true"));
+    reply_links.pass_on(node, &route, command, PUSH_LIMIT).await
+}
+
+/// Pushes the reply to the requesting client (request 326), if that is connected to this broker.
+async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), Undelivered> {
     let backend = &call.backend;
-    let Some(client) = properties::find(text, properties::REPLY_TO_CLIENT) else {
-        return Err(format!("reply message properties[{}] is null", properties::REPLY_TO_CLIENT));
-    };
-    let mut connection = backend.tables.clients().producers.connection_of(client);
+    let client = properties::find(text, properties::REPLY_TO_CLIENT).ok_or(Undelivered::NoRequester)?;
+    let not_connected = || Undelivered::NotConnected { client: client.to_owned() };
+    let not_taken = |why| Undelivered::NotTaken { client: client.to_owned(), why };
+    let mut connection = backend.tables.clients().producers.requester(client);
     if backend.node.env.canary(Canary::ReplyGoesBack) {
         connection = Some(call.connection.id());
     }
     let handle = connection.and_then(|connection| backend.connections().get(&connection).cloned());
     crate::sometimes!(handle.is_none(), "a reply found its requester gone");
-    let Some(handle) = handle else { return Err(format!("push reply message fail, channel of <{client}> not found.")) };
+    let handle = handle.ok_or_else(not_connected)?;
+    let caller = call.ticket.as_ref().map(|ticket| &ticket.caller);
+    let replier = client_address(call.peer, caller, call.command.ext(CALLER_ADDRESS));
     let now = backend.node.wall();
     let text = properties::edited(text, &[Edit::Set(properties::PUSH_REPLY_TIME, &now.0.to_string())]);
     let pushed = PushReplyMessage {
@@ -131,7 +185,7 @@ async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), St
         properties: Some(text.into()),
         reconsume_times: header.reconsume_times,
         unit_mode: header.unit_mode,
-        born_host: call.peer.to_string().into(),
+        born_host: replier.to_string().into(),
         store_host: backend.node.advertised.to_string().into(),
         store_timestamp: now.0,
     };
@@ -140,9 +194,8 @@ async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), St
         .with_body(call.command.body.as_slice());
     match handle.call(&*backend.node.env.clock, command, PUSH_LIMIT).await {
         Ok(answer) if answer.code == response::SUCCESS => Ok(()),
-        Ok(answer) => {
-            Err(format!("push reply message to <{client}> fail: {} {}", answer.code, answer.remark.unwrap_or_default()))
-        }
-        Err(error) => Err(format!("push reply message to <{client}> fail: {error}")),
+        Ok(answer) => Err(not_taken(format!("{} {}", answer.code, answer.remark.unwrap_or_default()))),
+        Err(CallError::Closed) => Err(not_connected()),
+        Err(error) => Err(not_taken(error.to_string())),
     }
 }

@@ -26,6 +26,7 @@ pub(crate) use self::rules::handling::{HOLD, Handling};
 use super::responses::ReplyTo;
 use super::send::{is_one_way_send, reason_of};
 use super::service::{BrokerService, has_short_response};
+use super::stop_notice::NOTICE;
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::state::lock;
 use crate::broker::admin::losses::Losses;
@@ -37,9 +38,7 @@ use crate::proto::remoting::{Head, RawFrame, Response};
 
 /// Memory for the last heartbeats of all clients.
 const HEARTBEAT_BYTES_MAX: usize = 64 << 20;
-/// How long a stopping member keeps serving, so that clients can switch to the master.
-const NOTICE: Duration = Duration::from_millis(200);
-/// How much longer it waits for other members to close their links.
+/// How long a stopping member waits, after the [`NOTICE`], for other members to close their links.
 const LEAVE_LIMIT: Duration = Duration::from_millis(500);
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
@@ -120,20 +119,22 @@ impl MemberService {
         Some(left)
     }
 
-    /// Gives clients and relays a moment to switch to the master, if that is another member. Call it before the ports
-    /// close.
+    /// Ends the long polls, and gives clients and relays a moment to switch to the master, if that is another member.
+    /// Call it before the ports close.
     pub(crate) async fn give_notice(&self) {
-        if !matches!(self.handling(), Handling::Relay(_)) || lock(&self.connections).is_empty() {
+        if lock(&self.connections).is_empty() {
             return;
         }
         self.is_stopping.store(true, Ordering::Relaxed);
-        // This ends the long polls that wait here.
-        if let Some(run) = self.run() {
-            run.service.end_run();
+        let has_other_master = matches!(self.handling(), Handling::Relay(_));
+        match self.run() {
+            Some(run) if has_other_master => run.service.end_run(),
+            Some(run) => run.service.end_polls(),
+            None => {}
         }
         self.wake_all();
         self.env.clock.sleep(NOTICE).await;
-        let have_left = || self.relays.load(Ordering::Relaxed) == 0;
+        let have_left = || !has_other_master || self.relays.load(Ordering::Relaxed) == 0;
         Retry::every(&self.env.clock, Duration::from_millis(20)).within(LEAVE_LIMIT).until(have_left).await;
     }
 

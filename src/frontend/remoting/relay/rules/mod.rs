@@ -147,7 +147,7 @@ impl Router {
         let understands_go_away = head.version > version::V5_3_1 && !head.is_oneway();
         if self.peer == Peer::LeavingRelay {
             Diversion::Return
-        } else if self.loses_port(facts) && understands_go_away {
+        } else if self.loses_port(facts) && understands_go_away && self.handling.other_master().is_some() {
             Diversion::Refuse(Refusal::GoAway)
         } else if facts.is_memory_full {
             Diversion::Refuse(Refusal::Overload)

@@ -149,6 +149,7 @@ fn each_kind_of_request_of_a_client_gets_its_verdict() {
         (closed(master()), IDLE, [HOLD, HOLD, HOLD, REOPENING]),
         (cut_off(master()), IDLE, [CUT_OFF, CUT_OFF, SERVE, SERVE]),
         (electing(), IDLE, [HOLD, HOLD, SERVE, SERVE]),
+        (electing(), Facts { is_stopping: true, ..IDLE }, [HOLD, STOPPING, SERVE, SERVE]),
         (cut_off(electing()), IDLE, [CUT_OFF, CUT_OFF, SERVE, SERVE]),
         (BrokerState { is_cut_off: true, ..electing() }, IDLE, [HOLD, HOLD, SERVE, SERVE]),
         (BrokerState { has_service_address: true, ..electing() }, IDLE, [HOLD, HOLD, SERVE, SERVE]),
