@@ -64,7 +64,7 @@ impl BrokerHandle {
         TaskScope::nested().run(&*env.clock, start).await?
     }
 
-    /// Starts one of a standby's brokers, which copies `group`.
+    /// Starts one of a standby's brokers, which copies `group`. Its failure does not fail the caller's task scope.
     #[cfg(feature = "operations")]
     pub(super) async fn start_as_copy(
         env: &Env,
@@ -74,7 +74,7 @@ impl BrokerHandle {
         group: Group,
     ) -> Result<Self> {
         let start = BrokerHandle::start_in_scope(env, settings, address, None, Some((copy, group))).boxed();
-        TaskScope::nested().run(&*env.clock, start).await?
+        TaskScope::default().run(&*env.clock, start).await?
     }
 
     async fn start_in_scope(

@@ -67,6 +67,17 @@ pub(super) struct Run {
     root: ActorRef<RoleMessage>,
 }
 
+/// Stops the actors of a start that has failed, so that they release the store for another start in this process.
+struct Starting(Option<ActorRef<RoleMessage>>);
+
+impl Drop for Starting {
+    fn drop(&mut self) {
+        if let Some(root) = &self.0 {
+            root.stop(None);
+        }
+    }
+}
+
 impl Run {
     /// Opens the store and starts the actors. The broker does not register yet.
     pub(super) async fn start(
@@ -149,6 +160,7 @@ impl Run {
 
         let supervision = BrokerArguments { owner: Arc::default() };
         let root = spawn_actor(Broker, supervision.clone(), None).await?;
+        let mut starting = Starting(Some(root.clone()));
         let replication = OpenedReplication::open(env, config, &store, &mut writer, &files.replica_group.get())?;
         replication.ha.set_authentication(Arc::clone(&setup.authentication));
         if is_member {
@@ -256,6 +268,7 @@ impl Run {
             children.start_tier(follower).await?;
         }
 
+        starting.0 = None;
         let run = Run { backend, children, replication, agent: AgentHandle::default(), root };
         // Confirm or replace the provisional users now, so that a started master can serve its first request. The
         // `NeighboursActor` retries a failure.

@@ -109,6 +109,7 @@ pub const SUBJECT: Subject = Subject {
         (standby::SITE_LOST, 12),
         (standby::OUTRUN, 8),
         (standby::MOVE, 4),
+        (standby::BROKEN_COPY, 2),
         (standby::FILLING, 4),
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),

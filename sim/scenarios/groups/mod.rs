@@ -7,10 +7,12 @@ mod leases;
 mod offsets;
 mod order;
 mod pulls;
+mod replies;
 mod requests;
 mod resets;
 mod saves;
 mod shared_fsyncs;
+mod stops;
 
 use super::Subject;
 use crate::kit::presets;
@@ -38,5 +40,7 @@ pub const SUBJECT: Subject = Subject {
         (resets::LATE, 2),
         (filters::FILTERS, 1),
         (requests::REQUESTS, 1),
+        (replies::ELSEWHERE, 3),
+        (stops::CLEAN_STOP, 2),
     ],
 };

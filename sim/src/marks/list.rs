@@ -137,6 +137,7 @@ pub(super) const OF_SUBJECTS: &[&str] = &[
     "a recovered cluster outlived its survivor",
     "a recovered node served alone",
     "a node refused to start after an interrupted recovery",
+    "a standby went on beside a copy that failed",
     "a take-over was interrupted",
     "a take-over lost acknowledged messages",
     "a site was lost between the two renames of a replacement",
@@ -158,6 +159,8 @@ pub(super) const OF_SUBJECTS: &[&str] = &[
     "a reset or a lock was refused because its save failed",
     "a promoted slave granted a lock",
     "a replier came back after a kill",
+    "replies came through another broker",
+    "a stopping broker refused every consumer",
     // scenarios/library/
     "a member that had consumed under load left gracefully",
     "a queue was consumed by several members in turn",

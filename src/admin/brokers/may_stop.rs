@@ -27,10 +27,11 @@ use crate::proto::body::BrokerData;
 use crate::proto::body::peers::Checker;
 use crate::proto::body::permission::is_writable;
 use crate::proto::remoting::response;
+use crate::proto::standby::StandbyLag;
 
 #[derive(Debug, Args)]
 pub struct MayStopArgs {
-    /// The host's name or IP address (default: this machine)
+    /// The host's name or IP address, or a standby's name (default: this machine)
     host: Option<String>,
     /// Check every second until it may stop, at most for this time
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
@@ -55,17 +56,17 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
     let name = args.host.unwrap_or_else(|| cluster.env.net.own_address().to_string());
     let mut retry = Retry::every(&cluster.env.clock, Duration::from_secs(1)).within(args.wait.unwrap_or_default());
     let mut free_since = None;
-    loop {
-        let why = match objections(&cluster, &name, &args.ignore_balancer).await {
-            Ok(objections) if objections.is_empty() => {
+    let standbys = loop {
+        let why = match judge(&cluster, &name, &args.ignore_balancer).await {
+            Ok(Verdict { objections, standbys }) if objections.is_empty() => {
                 let now = cluster.env.clock.monotonic();
                 if now >= *free_since.get_or_insert(now) + args.steady.unwrap_or_default() {
-                    break;
+                    break standbys;
                 }
                 cluster.env.clock.sleep(Duration::from_secs(1)).await;
                 continue;
             }
-            Ok(objections) => objections.join("; "),
+            Ok(Verdict { objections, .. }) => objections.join("; "),
             Err(error) if args.wait.is_some() && failure::is_transient(&error) => story(&error),
             Err(error) => return Err(error),
         };
@@ -82,9 +83,12 @@ pub async fn may_stop(cluster: Cluster, args: MayStopArgs) -> Result<()> {
             note!(cluster, "  waiting: {why}");
         }
         retry.pause().await;
-    }
-    if let Some(groups) = args.next_groups {
+    };
+    if let Some(groups) = args.next_groups.filter(|_| standbys.on_host.is_empty()) {
         refuse_fewer_groups(&cluster, &name, groups).await?;
+    }
+    for remark in standbys.remarks() {
+        note!(cluster, "{remark}");
     }
     note!(cluster, "{name} may stop");
     Ok(())
@@ -106,11 +110,43 @@ async fn refuse_fewer_groups(cluster: &Cluster, name: &str, groups: u16) -> Resu
     Err(failure.hint("first retire the replica groups that would be left out, with `metaq broker retire`").into())
 }
 
-/// Lists what would fail if the host stopped now.
+pub(super) struct Verdict {
+    /// What would fail if the host stopped now.
+    pub objections: Vec<String>,
+    standbys: Standbys,
+}
+
+/// The cluster's standbys. No send or election waits for them, so they never cause an objection.
+#[derive(Default)]
+struct Standbys {
+    /// The names of those on the host, if the host has no other server.
+    on_host: BTreeSet<String>,
+    lags: Vec<StandbyLag>,
+}
+
+impl Standbys {
+    /// Says what the second site lacks while the host is down.
+    fn remarks(&self) -> Vec<String> {
+        let stopping = self.on_host.iter().map(|name| format!("the standby {name} copies nothing while it is down"));
+        let warnings = self.lags.iter().filter_map(|lag| {
+            let StandbyLag { standby, broker, .. } = lag;
+            if lag.is_silent() {
+                return Some(format!("warning: the standby {standby} is silent"));
+            }
+            let trouble = lag.trouble.as_ref()?.escape_debug();
+            Some(format!("warning: the standby {standby} does not copy {broker}: {trouble}"))
+        });
+        let mut remarks = Vec::from_iter(warnings.chain(stopping));
+        remarks.dedup();
+        remarks
+    }
+}
+
+/// Judges the stop of the host `name`.
 ///
 /// The controllers notice a lost server only after a time-out, so a server counts only if it also responds to this
 /// command. Health checks from the addresses in `no_balancers` are ignored.
-pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[IpAddr]) -> Result<Vec<String>> {
+pub(super) async fn judge(cluster: &Cluster, name: &str, no_balancers: &[IpAddr]) -> Result<Verdict> {
     let mut table = cluster.admin.clusters().await?.broker_addr_table;
     let controllers = cluster.admin.controllers().await?;
     if let Some(all) = &controllers {
@@ -138,7 +174,21 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
     }
 
     let brokers = survey.all.iter().map(|it| &it.address).chain(survey.unlisted.iter().map(|it| &it.address));
-    let host = Host::find(cluster, name, brokers.chain(&nameservers)).await?.with_aliases(&responding);
+    let servers = brokers.chain(&nameservers);
+    let lags = survey.controllers.as_ref().map(|all| all.overview.standbys.clone()).unwrap_or_default();
+    let mut standbys = Standbys { lags, ..Standbys::default() };
+    let host = match Host::find(cluster, name, servers.clone()).await {
+        Ok(host) => host.with_aliases(&responding),
+        Err(failure) if standbys.lags.is_empty() => return Err(failure.into()),
+        // The cluster knows a standby only by its name, which is its machine's by default.
+        Err(failure) => {
+            let names = standbys.lags.iter().map(|lag| &lag.standby);
+            let hint = format!("for a standby, give the name that {} shows", cluster.command("standby list"));
+            let host = Host::find(cluster, name, servers.chain(names)).await.map_err(|_| failure.hint(hint))?;
+            standbys.on_host.clone_from(&host.0);
+            host
+        }
+    };
     let mut objections = Vec::from_iter(match &survey.controllers {
         Some(all) => of_controllers(all, &responding, &host),
         None => of_nameservers(&responding, &lacking, &host),
@@ -157,13 +207,13 @@ pub(super) async fn objections(cluster: &Cluster, name: &str, no_balancers: &[Ip
             None => of_manual(cluster, &brokers, &survey.all, &host).await?,
         });
     }
-    if objections.is_empty() && survey.controllers.is_some() {
+    if objections.is_empty() && survey.controllers.is_some() && standbys.on_host.is_empty() {
         let reports = Reports::ask(cluster, &survey.all).await;
         let broken_links = reports.broken_links(cluster, &survey, &responding.into_keys().collect()).await;
         objections.extend(broken_links.iter().find_map(|link| of_link(link, &host, no_balancers)));
         objections.extend(of_untried_links(cluster, &survey, &reports, &host).await);
     }
-    Ok(objections)
+    Ok(Verdict { objections, standbys })
 }
 
 /// Probes again each remaining member that sent no report on its links, and objects unless it refuses. A refusal means

@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::controllers::{give_order, leader, no_controller};
 use super::host;
-use super::may_stop::objections;
+use super::may_stop::judge;
 use crate::admin::moving::named;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure, note};
@@ -37,6 +37,10 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
         |listed: &Listed| listed.managed.iter().flat_map(|it| it.members.values()).any(|it| it.host() == vacated);
     let names: Vec<&String> =
         known.roster.iter().filter(|(_, listed)| has_member(listed)).map(|(name, _)| name).collect();
+    if names.is_empty() && all.overview.standbys.iter().any(|lag| lag.standby == typed) {
+        note!(cluster, "{typed} is a standby, and never has a master");
+        return Ok(());
+    }
     if names.is_empty() {
         let failure = Failure::not_found(format!("no replica group with failover has a member on `{vacated}`"));
         return Err(failure.hint(format!("{} shows the hosts", cluster.command("cluster groups"))).into());
@@ -72,11 +76,12 @@ pub async fn vacate(cluster: Cluster, VacateArgs { host: typed, undo }: VacateAr
 /// Warns if stopping the host would cause an outage. It runs before any master moves, and checks twice, because no
 /// slave is in sync for a moment after a switch-over.
 async fn warn_of_outage(cluster: &Cluster, host: &str) {
-    if objections(cluster, host, &[]).await.unwrap_or_default().is_empty() {
+    let objections = async || judge(cluster, host, &[]).await.map(|verdict| verdict.objections).unwrap_or_default();
+    if objections().await.is_empty() {
         return;
     }
     cluster.env.clock.sleep(Duration::from_secs(1)).await;
-    for objection in objections(cluster, host, &[]).await.unwrap_or_default() {
+    for objection in objections().await {
         note!(cluster, "warning: {host} may not stop now: {objection}");
     }
 }

@@ -36,6 +36,13 @@ impl KnownGroup {
     pub(crate) fn is_copied(&self) -> bool {
         !self.group.retired && !self.group.manual
     }
+
+    /// Makes the copy no more complete than the same group's copy was `earlier`.
+    pub(crate) fn limit_to(&mut self, earlier: Option<&KnownGroup>) {
+        let earlier = earlier.filter(|it| it.group.id == self.group.id).map(|it| it.completeness).unwrap_or_default();
+        self.completeness.whole_at = self.completeness.whole_at.min(earlier.whole_at);
+        self.completeness.offsets_at = self.completeness.offsets_at.min(earlier.offsets_at);
+    }
 }
 
 /// Why the stores of a standby cannot follow a cluster.
@@ -44,39 +51,56 @@ pub(crate) enum Misfit {
     OtherCluster,
     /// The cluster has been recovered from another folder since.
     Recovered,
-    /// The cluster has a new replica group of this name.
+    /// The cluster has a new replica group of this name, and none of those that the standby knows.
     FoundedAnew(String),
 }
 
 impl KnownCluster {
-    /// Takes what is new among the groups that a controller has sent. After an error nothing has changed.
+    /// Takes what is new among the groups that a controller has sent. Returns the *successors*, which it has not taken:
+    /// new groups whose names still have the stores of former ones. After an error nothing has changed.
     pub(crate) fn on_groups(
         &mut self,
         sent: BTreeMap<String, Group>,
         has_store: impl Fn(&str) -> bool,
-    ) -> Result<(), Misfit> {
-        self.check(&sent, has_store)?;
+    ) -> Result<BTreeMap<String, Group>, Misfit> {
+        self.check(&sent, &has_store)?;
+        let mut successors = BTreeMap::new();
         for (name, group) in sent {
-            match self.groups.get_mut(&name).filter(|known| known.group.id == group.id) {
+            match self.groups.get_mut(&name) {
+                Some(known) if known.group.id != group.id && has_store(&name) => drop(successors.insert(name, group)),
+                Some(known) if known.group.id != group.id => self.add(name, group),
                 // Controllers that have lost their files may count versions anew, but never epochs.
                 Some(known) if (known.group.epoch, known.group.version) < (group.epoch, group.version) => {
                     known.group = group;
                 }
                 Some(_) => {}
-                None => drop(self.groups.insert(name, KnownGroup { group, ..KnownGroup::default() })),
+                None => self.add(name, group),
             }
         }
-        Ok(())
+        Ok(successors)
+    }
+
+    /// Adds a group that has no store yet, in place of a former one of its name.
+    pub(crate) fn add(&mut self, name: String, group: Group) {
+        self.groups.insert(name, KnownGroup { group, ..KnownGroup::default() });
+    }
+
+    /// Whether the group's copy has caught up once.
+    pub(crate) fn is_whole(&self, name: &str) -> bool {
+        self.groups.get(name).is_some_and(|known| known.completeness.whole_at.is_some())
+    }
+
+    pub(crate) fn set_completeness(&mut self, name: &str, completeness: Completeness) {
+        if let Some(known) = self.groups.get_mut(name) {
+            known.completeness = completeness;
+        }
     }
 
     /// The same, but no copy is more complete than in `earlier`.
     pub(crate) fn with_completeness_of(&self, earlier: &KnownCluster) -> KnownCluster {
         let mut known = self.clone();
-        for (name, KnownGroup { group, completeness, .. }) in &mut known.groups {
-            let before = earlier.groups.get(name).filter(|it| it.group.id == group.id);
-            let before = before.map(|it| it.completeness).unwrap_or_default();
-            completeness.whole_at = completeness.whole_at.min(before.whole_at);
-            completeness.offsets_at = completeness.offsets_at.min(before.offsets_at);
+        for (name, group) in &mut known.groups {
+            group.limit_to(earlier.groups.get(name));
         }
         known
     }
@@ -95,7 +119,7 @@ impl KnownCluster {
         for (name, KnownGroup { group: own, .. }) in stored {
             match sent.get(name).filter(|group| group.id != own.id) {
                 Some(group) if group.former_ids.contains(&own.id) => return Err(Misfit::Recovered),
-                Some(_) if is_same_cluster || own.retired || own.manual => {
+                Some(_) if !is_same_cluster && (own.retired || own.manual) => {
                     return Err(Misfit::FoundedAnew(name.clone()));
                 }
                 _ => {}
@@ -142,14 +166,24 @@ mod tests {
             (groups(&[("a", 1), ("b", 2), ("c", 3)]), Ok(())),
             (groups(&[("a", 5), ("b", 6)]), Err(Misfit::OtherCluster)),
             (groups(&[("x", 5)]), Err(Misfit::OtherCluster)),
-            (groups(&[("a", 1), ("b", 6)]), Err(Misfit::FoundedAnew("b".to_owned()))),
             (recovered, Err(Misfit::Recovered)),
         ] {
             let mut own = known();
-            assert_eq!(own.on_groups(sent, |_| true), expected);
+            assert_eq!(own.on_groups(sent, |_| true).map(drop), expected);
             assert!(expected.is_ok() || own == known());
         }
-        assert_eq!(known().on_groups(groups(&[("a", 5)]), |_| false), Ok(()), "without stores, any cluster fits");
+        assert_eq!(
+            known().on_groups(groups(&[("a", 5)]), |_| false),
+            Ok(groups(&[])),
+            "without stores, any cluster fits"
+        );
+    }
+
+    #[test]
+    fn a_group_that_was_founded_anew_waits_for_the_former_store_and_holds_up_no_other() {
+        let mut own = known();
+        assert_eq!(own.on_groups(groups(&[("a", 1), ("b", 6), ("c", 3)]), |_| true), Ok(groups(&[("b", 6)])));
+        assert_eq!(Vec::from_iter(own.groups.values().map(|known| known.group.id)), [1, 2, 3]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use futures::FutureExt;
 use super::folder::Folder;
 use super::{SettingsOf, StandbyFailure};
 use crate::actors::ha::{FollowState, StandbyCopy};
-use crate::actors::state::lock;
+use crate::actors::state::{NotApplied, lock};
 use crate::env::Env;
 use crate::ha::standby::known::KnownGroup;
 use crate::proto::controller::Group;
@@ -23,6 +23,11 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// causes short failures.
 const FAILURE_REPORT_MS: u64 = 15_000;
 const FAILURE_CHARS_MAX: usize = 400;
+
+/// Cuts a reason to the length that a heartbeat may have.
+pub(super) fn shortened(why: &str) -> String {
+    why.chars().take(FAILURE_CHARS_MAX).collect()
+}
 
 /// What all copies of a standby share.
 pub(super) struct Site {
@@ -41,6 +46,8 @@ pub(super) struct Copy {
     is_replacement: bool,
     /// The group state last passed to the broker, and the version number that it was given.
     given: (Group, u64),
+    /// The first moment at which the copy was whole, and the end of its log then, until that is fsynced.
+    unsynced: Option<(Completeness, u64)>,
 }
 
 impl Copy {
@@ -67,7 +74,7 @@ impl Copy {
         let started = BrokerHandle::start_as_copy(env, settings, address, Arc::clone(&shared), first).await;
         let broker = started.with_context(|| format!("the copy of {name} did not start"))?;
         tracing::info!(broker = name, folder = %root.display(), "copying the replica group");
-        Ok(Copy { name: name.to_owned(), broker, shared, is_replacement, given: (group.clone(), 1) })
+        Ok(Copy { name: name.to_owned(), broker, shared, is_replacement, given: (group.clone(), 1), unsynced: None })
     }
 
     pub(super) async fn stop(self) -> Result<()> {
@@ -105,6 +112,25 @@ impl Copy {
             freshness.on_log(backend.log.store.confirmed().0);
         }
         Completeness { whole_at: freshness.whole_at(), offsets_at: lock(&self.shared.offsets).applied_at() }
+    }
+
+    /// For a copy that the folder does not call whole yet: once its log is fsynced up to a moment at which it was, saves
+    /// its offsets, and returns that moment.
+    pub(super) async fn sync_first_whole(&mut self, known: &KnownGroup) -> Result<Option<Completeness>, NotApplied> {
+        let Completeness { whole_at, offsets_at } = known.completeness;
+        if self.is_replacement || whole_at.is_none() || offsets_at.is_none() {
+            self.unsynced = None;
+            return Ok(None);
+        }
+        let (completeness, end) = *self.unsynced.get_or_insert((known.completeness, known.end));
+        let backend = self.broker.backend();
+        // A forced election may have shortened the log.
+        if backend.log.store.flushed().0 < end.min(backend.log.store.end().0) {
+            return Ok(None);
+        }
+        self.unsynced = None;
+        backend.tables.flusher.flush().await?;
+        Ok(Some(completeness))
     }
 
     /// Whether the master has responded to this copy's broker, which means that it has accepted the broker's settings.
@@ -149,7 +175,7 @@ impl Copy {
         let is_lagging = own.whole_at.is_none_or(|at| clock.now().since(at) >= FAILURE_REPORT_MS);
         let failure = lock(&self.shared.failure).clone();
         let failure = failure.filter(|(_, at)| is_lagging && clock.monotonic_ms().since(*at) < FAILURE_REPORT_MS);
-        let failure = failure.map(|(why, _)| why.chars().take(FAILURE_CHARS_MAX).collect::<String>());
+        let failure = failure.map(|(why, _)| shortened(&why));
         let replacing = format!("{LOG_GAP}, so it is kept as it is until a new one is whole");
         match failure {
             Some(why) if self.is_replacement => Some(format!("{replacing}; the new one fails: {why}")),

@@ -2,9 +2,11 @@
 //! docs/internals/standby.md is the guide.
 
 mod copy;
+mod failed;
 mod folder;
 mod kv;
 mod links;
+mod saving;
 pub(super) mod take_over;
 
 use std::collections::BTreeMap;
@@ -15,25 +17,24 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 
-use self::copy::{Copy, Site};
+use self::copy::{Copy, Site, shortened};
+use self::failed::FailedCopies;
 use self::folder::Folder;
 use self::links::Links;
+use self::saving::Saving;
 use super::opening::refuse_unfinished_recovery;
 use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::actors::security::{self, Security};
 use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{Env, FileLock, Millis, spawn};
-use crate::ha::standby::known::{KnownCluster, Misfit};
-use crate::proto::standby::{STANDBY_IDS_FROM, check_name};
-use crate::store::Trouble;
+use crate::env::{Env, FileLock, spawn};
+use crate::ha::standby::known::{KnownCluster, KnownGroup, Misfit};
+use crate::proto::controller::Group;
+use crate::proto::standby::{Completeness, CopyReport, STANDBY_IDS_FROM, check_name};
 
 /// How often [`Standby::step`] is to be called.
 const STEP_EVERY: Duration = Duration::from_millis(100);
-/// How often the standby saves how far each copy has caught up, in ms. The copies' logs and offsets reach the disk
-/// within that time.
-const SAVE_EVERY_MS: u64 = 10_000;
 
 /// Gives the settings of the broker with this name and store folder.
 pub type SettingsOf = Box<dyn Fn(&str, &Path) -> Result<BrokerSettings> + Send + Sync>;
@@ -56,8 +57,8 @@ pub struct StandbySetup {
     pub settings_of: SettingsOf,
 }
 
-/// Why a standby cannot go on.
-#[derive(Debug, thiserror::Error)]
+/// Why a standby, or one of its copies, cannot go on.
+#[derive(Clone, Debug, thiserror::Error)]
 pub enum StandbyFailure {
     /// The standby's folder or settings do not match the cluster.
     #[error("{0}")]
@@ -79,13 +80,12 @@ pub struct Standby {
     links: Arc<Links>,
     nameserver: NameServerHandle,
     known: KnownCluster,
+    /// The new replica groups that wait until the store of a former one with their name is moved away.
+    successors: BTreeMap<String, Group>,
+    /// The copies that run.
     copies: BTreeMap<String, Copy>,
-    /// The content of `groups.json`.
-    saved: KnownCluster,
-    /// The state at the last periodic save, and its time. It is saved one period later, when the stores have that data
-    /// on disk.
-    pending_save: (KnownCluster, Millis),
-    saving: Trouble,
+    failed: FailedCopies,
+    saving: Saving,
     _lock: Box<dyn FileLock>,
 }
 
@@ -124,11 +124,11 @@ impl Standby {
             site: Site { env: env.clone(), folder, id, settings_of },
             links,
             nameserver,
-            pending_save: (known.clone(), env.clock.monotonic_ms()),
             known,
-            saved,
+            successors: BTreeMap::new(),
             copies: BTreeMap::new(),
-            saving: Trouble::default(),
+            failed: FailedCopies::new(&env.clock),
+            saving: Saving::new(saved, env.clock.monotonic_ms()),
             _lock,
         })
     }
@@ -140,64 +140,145 @@ impl Standby {
 
     /// Whether the controllers and all masters have responded and accepted this standby.
     pub fn has_begun(&self) -> bool {
-        self.links.has_leader_responded() && !self.copies.is_empty() && self.copies.values().all(Copy::has_begun)
+        let has_begun = |name: &String| self.copies.get(name).is_some_and(Copy::has_begun);
+        self.links.has_leader_responded() && !self.copies.is_empty() && self.wanted().all(has_begun)
     }
 
     /// Acts on what the controllers have sent, updates the heartbeats, and pauses for a moment. Do not cancel it.
     ///
     /// # Errors
-    /// If the standby cannot go on. Stop it then.
+    /// If the standby cannot go on, or none of its copies can. Stop it then.
     pub async fn step(&mut self) -> Result<(), StandbyFailure> {
         self.site.env.clock.sleep(STEP_EVERY).await;
         if let Some(failure) = self.links.refusal().map(StandbyFailure::Refused) {
             return Err(failure);
         }
-        let has_store = |name: &str| self.site.folder.best_store(name).is_some();
-        let taken = self.links.take_groups(|groups| self.known.on_groups(groups, has_store));
-        taken.map_err(|misfit| self.refusal(&misfit))?;
-        self.save().await?;
+        self.take_groups()?;
+        let synced = self.sync_first_copies().await;
+        self.saving.save(&self.site, &self.known, synced).await?;
         for name in Vec::from_iter(self.known.groups.keys().cloned()) {
-            self.reconcile_copy(&name).await?;
-        }
-        let mut reports = BTreeMap::new();
-        for (name, known) in &mut self.known.groups {
-            if let Some(copy) = self.copies.get(name) {
-                reports.insert(name.clone(), copy.report(&self.site, known));
+            if let Err(failure) = self.reconcile_copy(&name).await {
+                if let Some(known) = self.known.groups.get_mut(&name) {
+                    self.saving.set_back(&name, known);
+                }
+                self.failed.on_failure(&name, failure);
             }
         }
-        self.links.report(reports);
+        self.report();
+        self.failure_of_all().map_or(Ok(()), Err)
+    }
+
+    /// The names of the replica groups that should have a running copy.
+    fn wanted(&self) -> impl Iterator<Item = &String> {
+        let is_copied = |name: &String, known: &KnownGroup| match self.successors.get(name) {
+            Some(successor) => !successor.retired && !successor.manual,
+            None => known.is_copied(),
+        };
+        self.known.groups.iter().filter(move |(name, known)| is_copied(name, known)).map(|(name, _)| name)
+    }
+
+    /// Takes the replica groups that the controllers have sent, and notices the stores that were moved away.
+    fn take_groups(&mut self) -> Result<(), StandbyFailure> {
+        let has_store = |name: &str| self.site.folder.best_store(name).is_some();
+        let taken = self.links.take_groups(|groups| {
+            self.successors = self.known.on_groups(groups, has_store)?;
+            Ok(())
+        });
+        taken.map_err(|misfit| self.refusal(&misfit))?;
+
+        let is_gone = |name: &str| !self.copies.contains_key(name) && !has_store(name);
+        for (name, group) in self.successors.extract_if(.., |name, _| is_gone(name)) {
+            self.known.add(name, group);
+        }
+        for (name, known) in &mut self.known.groups {
+            if known.is_copied() && is_gone(name) {
+                known.completeness = Completeness::default();
+            }
+        }
         Ok(())
     }
 
-    /// Starts or stops the broker that copies the replica group `name`, or passes it the group's new state.
+    /// Returns the copies that have just become whole on disk, so that a take-over need not wait for a periodic save.
+    async fn sync_first_copies(&mut self) -> Vec<(String, Completeness)> {
+        let mut synced = Vec::new();
+        for (name, copy) in &mut self.copies {
+            let is_awaited = !self.saving.is_whole(name) && self.saving.failure().is_none();
+            let Some(known) = self.known.groups.get(name).filter(|_| is_awaited) else { continue };
+            match copy.sync_first_whole(known).await {
+                Ok(completeness) => synced.extend(completeness.map(|it| (name.clone(), it))),
+                Err(error) => self.saving.on_failure(error.to_string()),
+            }
+        }
+        synced
+    }
+
+    /// Starts or stops the broker that copies the replica group `name`, or passes it the group's new state. After an
+    /// error, no broker runs for it.
     async fn reconcile_copy(&mut self, name: &str) -> Result<(), StandbyFailure> {
         let Some(known) = self.known.groups.get_mut(name) else { return Ok(()) };
-        if let Some(failure) = self.copies.get(name).and_then(Copy::failure) {
-            return Err(failure);
-        }
-        match self.copies.remove(name) {
-            Some(copy) if !known.is_copied() => {
+        let is_copied = known.is_copied() && !self.successors.contains_key(name);
+        if let Some(mut copy) = self.copies.remove(name) {
+            if let Some(failure) = copy.failure() {
+                if let Err(error) = copy.stop().await {
+                    tracing::warn!("{error:#}");
+                }
+                return Err(failure);
+            } else if !is_copied {
                 tracing::info!(
                     broker = name,
                     "the replica group is retired or has no automatic failover; its copy stays as it is"
                 );
                 copy.stop().await?;
-            }
-            Some(copy) if copy.has_to_change_stores(&self.site) => copy.change_stores(&self.site, known).await?,
-            Some(mut copy) => {
+            } else if copy.has_to_change_stores(&self.site) {
+                copy.change_stores(&self.site, known).await?;
+            } else {
                 copy.follow(&known.group);
                 self.copies.insert(name.to_owned(), copy);
                 return Ok(());
             }
-            None => {}
         }
-        if known.is_copied() {
-            if self.site.folder.best_store(name).is_none() {
-                known.completeness = Default::default();
-            }
+        if is_copied && self.failed.take_turn(name) {
             self.copies.insert(name.to_owned(), Copy::start(&self.site, name, &known.group).await?);
         }
         Ok(())
+    }
+
+    /// Why a replica group has no running copy.
+    fn failure_of(&self, name: &str) -> Option<StandbyFailure> {
+        if self.successors.contains_key(name) {
+            return Some(self.refusal(&Misfit::FoundedAnew(name.to_owned())));
+        }
+        self.failed.failure(name).cloned()
+    }
+
+    /// The first failure, if every copy has one. The process then exits, so that its supervisor notices.
+    fn failure_of_all(&self) -> Option<StandbyFailure> {
+        let failures: Option<Vec<_>> = self.wanted().map(|name| self.failure_of(name)).collect();
+        failures?.into_iter().next()
+    }
+
+    /// Records the copies' progress, and passes it to the heartbeats.
+    fn report(&mut self) {
+        let mut reports = BTreeMap::new();
+        for name in Vec::from_iter(self.wanted().cloned()) {
+            let trouble = self.failure_of(&name).map(|failure| shortened(&failure.to_string()));
+            let Some(known) = self.known.groups.get_mut(&name) else { continue };
+            let mut report = match (self.successors.get(&name), self.copies.get(&name)) {
+                (Some(successor), _) => CopyReport { group: successor.id, trouble, ..CopyReport::default() },
+                (None, Some(copy)) => copy.report(&self.site, known),
+                (None, None) => {
+                    let KnownGroup { ref group, completeness, end } = *known;
+                    CopyReport { group: group.id, end, completeness, trouble, ..CopyReport::default() }
+                }
+            };
+            // A copy counts as whole only once `store recover` would agree.
+            if !self.saving.is_whole(&name) && report.completeness.whole_at.take().is_some() {
+                let unsaved = |why| shortened(&format!("cannot record that the copy is whole: {why}"));
+                report.trouble = report.trouble.or_else(|| self.saving.failure().map(unsaved));
+            }
+            reports.insert(name, report);
+        }
+        self.links.report(reports);
     }
 
     fn refusal(&self, misfit: &Misfit) -> StandbyFailure {
@@ -215,37 +296,10 @@ impl Standby {
                 )
             }
             Misfit::FoundedAnew(name) => format!(
-                "the cluster has a new replica group {name}, and this is the copy of the former one: move {} away, and start \
-                 the standby again",
+                "the cluster has a new replica group {name}, and this is the copy of the former one: move {} away",
                 folder.store(name).display()
             ),
         })
-    }
-
-    /// Saves a changed set of groups at once, and their progress periodically.
-    async fn save(&mut self) -> Result<()> {
-        let has_new_groups = !self.known.has_same_groups(&self.saved);
-        let now = self.site.env.clock.monotonic_ms();
-        let is_due = now.since(self.pending_save.1) >= SAVE_EVERY_MS;
-        if !has_new_groups && !is_due {
-            return Ok(());
-        }
-        let durable = self.known.with_completeness_of(if is_due { &self.pending_save.0 } else { &self.saved });
-        if is_due {
-            self.pending_save = (self.known.clone(), now);
-        }
-        if durable == self.saved {
-            return Ok(());
-        }
-        let saved = self.site.folder.save(&durable).await;
-        self.saving.note("save what the standby knows of its cluster", &saved);
-        match saved {
-            Ok(()) => self.saved = durable,
-            // No store may exist without its group's id in the file.
-            Err(error) if has_new_groups => return Err(error.into()),
-            Err(_) => {}
-        }
-        Ok(())
     }
 
     /// Closes the stores and the port.
@@ -256,13 +310,17 @@ impl Standby {
         self.links.stop();
         let mut stopped = Ok(());
         for (name, copy) in self.copies {
-            if let Some(known) = self.known.groups.get_mut(&name) {
-                copy.report(&self.site, known);
+            let Some(known) = self.known.groups.get_mut(&name) else { continue };
+            copy.report(&self.site, known);
+            let closed = copy.stop().await;
+            if closed.is_err() {
+                self.saving.set_back(&name, known);
             }
-            stopped = stopped.and(copy.stop().await);
+            stopped = stopped.and(closed);
         }
         self.nameserver.stop().await;
+        let saved = self.site.folder.save(&self.known).await;
         stopped?;
-        Ok(self.site.folder.save(&self.known).await?)
+        Ok(saved?)
     }
 }

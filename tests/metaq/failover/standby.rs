@@ -105,6 +105,67 @@ fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
 }
 
 #[test]
+fn a_new_standby_that_is_killed_once_it_has_caught_up_takes_over_without_force() {
+    let trio = Trio::start(&[]);
+    trio.send("done");
+    trio.until("group create billing", |ran| ran.code == Some(0));
+    trio.until("group reset billing Orders --to end --yes", |ran| ran.code == Some(0));
+    trio.send("open");
+    let site = SecondSite::of(&trio);
+    site.caught_up_standby(&trio).end(libc::SIGKILL);
+
+    let _node = site.take_over(&[]);
+    site.has_bodies(&["done", "open"]);
+    let unread = site.tools.until("tail Orders --group billing --format {body}", |ran| ran.code == Some(0));
+    assert!(unread.out.contains("open") && !unread.out.contains("done"), "{unread:?}");
+}
+
+#[test]
+#[ignore = "long tier"]
+fn a_standby_goes_on_beside_a_copy_that_fails_and_may_stop_says_so() {
+    let trio = Trio::start(&[]);
+    let member = |n: usize| {
+        let flags = ["--failover", "-n", &trio.nameservers];
+        let flags = [&flags[..], &set_flags(&["brokerName=broker-b", "brokerIP1=127.0.0.1"])].concat();
+        Process::spawn(serve::broker(&trio.directory.path().join(format!("b-{n}")), &flags))
+    };
+    let _members = [member(1), member(2)];
+    let site = SecondSite::of(&trio);
+    let states_become = |states: &str| trio.until("standby list --format {state}", |ran| ran.out == states);
+    let standby = site.standby(&trio);
+    states_become("copying\ncopying\n");
+    let ran = trio.exits("cluster may-stop d --wait 60s --next-groups 1", 0, "d may stop");
+    assert!(ran.says("the standby d copies nothing while it is down"), "{ran:?}");
+    trio.exits("cluster vacate d", 0, "never has a master");
+    trio.exits("cluster may-stop e", 1, "standby list");
+    standby.stop();
+
+    // The start fails when it saves a new table of topics, which is after it has opened the store.
+    let config = site.data.join("standby/stores/broker-b/config");
+    for name in ["topics.json", "topics.json.bak"] {
+        let _ = fs::remove_file(config.join(name));
+    }
+    let obstacle = config.join("topics.json.tmp");
+    fs::create_dir(&obstacle).unwrap();
+    let standby = site.standby(&trio);
+    states_become("copying\nfailing\n");
+    trio.until("cluster may-stop d", |ran| ran.code == Some(0) && ran.says("the standby d does not copy broker-b"));
+    site.tools.until("cluster health", |ran| ran.code == Some(1) && ran.says("the copy of broker-b did not start"));
+    trio.done(&["broker", "promote", NAME, "--yes"]);
+    trio.until("topic create Orders -b broker-a --replace", |ran| ran.code == Some(0));
+    trio.send("after the election");
+    let segment = site.data.join("standby/stores/broker-a/commitlog/00000000000000000000");
+    eventually_blocking(|| {
+        fs::read(&segment).is_ok_and(|log| String::from_utf8_lossy(&log).contains("after the election"))
+    });
+
+    fs::remove_dir(&obstacle).unwrap();
+    // The pause before the next start may have grown to a minute.
+    assert!((0..10).any(|_| trio.run("standby wait d --timeout 10s").code == Some(0)), "{}", standby.log());
+    standby.stop();
+}
+
+#[test]
 #[ignore = "long tier"]
 fn a_standby_refuses_another_segment_size_another_cluster_and_one_without_failover() {
     let trio = Trio::start(&[]);

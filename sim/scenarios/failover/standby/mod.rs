@@ -3,6 +3,7 @@
 //! [`first_site`] has what happens before, and [`second_site`] the take-over. Even seeds have a bucket, except
 //! where the disks are [`filling`].
 
+mod broken_copy;
 mod clients;
 mod filling;
 mod first_site;
@@ -70,6 +71,14 @@ pub const MOVE: Scenario = Scenario {
     play: |world, plan| play(world, plan, Story::Move).boxed_local(),
 };
 
+pub const BROKEN_COPY: Scenario = Scenario {
+    name: "standby_broken_copy",
+    story: "one of a standby's two copies cannot start; the other follows an election, and after a repair a move loses nothing",
+    mark: "a standby went on beside a copy that failed",
+    draft: MOVE.draft,
+    play: |world, plan| play(world, plan, Story::BrokenCopy).boxed_local(),
+};
+
 pub const FILLING: Scenario = Scenario {
     name: "standby_filling",
     story: "all disks fill while a group has stopped; the slaves, the next master, the standby and the second site keep what \
@@ -84,6 +93,7 @@ pub const FILLING: Scenario = Scenario {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Story {
+    BrokenCopy,
     Filling,
     SiteLost,
     Outrun,
@@ -147,6 +157,11 @@ impl Operator {
         self.start_clients(0).await?;
         self.await_standby().await?;
         match story {
+            Story::BrokenCopy => {
+                self.found_group().await?;
+                self.break_copy().await?;
+                self.move_site().await
+            }
             Story::Filling => self.fill_disks().await,
             Story::SiteLost => {
                 self.disturb().await?;

@@ -60,8 +60,7 @@ impl Operator {
         self.await_standby().await?;
         self.hosts.clone().into_iter().for_each(|host| self.crash(host));
         self.stop_standby().await?;
-        let gaps = self.recover().await?;
-        ensure(gaps.is_empty(), WORKS, format!("`store recover` needs force: {gaps:?}"))?;
+        self.recover().await?;
         (0..self.groups()).try_for_each(|group| self.check_log(group, Some(Millis(i64::MAX))))?;
         self.start_second_site(None).await?;
         contents.move_to(&self.site, &self.hosts);
@@ -91,8 +90,9 @@ impl Operator {
         Ok(())
     }
 
-    /// Runs `store recover`, which is interrupted up to three times. Returns what it has found lacking.
-    async fn recover(&mut self) -> Result<Vec<String>, Violation> {
+    /// Runs `store recover`, which is interrupted up to three times. It must need no force, since `standby wait` has
+    /// succeeded before.
+    async fn recover(&mut self) -> Verdict {
         let mut interruptions = self.random.below(4);
         loop {
             let most = RECOVERY_WAITS * self.groups() as u64;
@@ -100,7 +100,10 @@ impl Operator {
             let outcome = self.site.recover(self.standby, waits, false).await;
             self.crash(self.standby);
             match outcome {
-                Some(outcome) => return outcome.map_err(|error| Violation::new(WORKS, format!("{error:#}"))),
+                Some(Ok(gaps)) => {
+                    return ensure(gaps.is_empty(), WORKS, format!("`store recover` needs force: {gaps:?}"));
+                }
+                Some(Err(error)) => return Err(Violation::new(WORKS, format!("{error:#}"))),
                 None => interruptions -= 1,
             }
             sometimes!("a take-over was interrupted");
