@@ -55,11 +55,11 @@ mod tests {
     fn a_client_id_stays_with_its_first_connection_until_that_ends_or_expires() {
         let mut requesters = EarlyRequesters::default();
         let long = "x".repeat(CLIENT_ID_BYTES_MAX + 1);
-        for (connection, client) in [(1, "a"), (2, "a"), (1, "b"), (3, "c"), (4, &long)] {
+        for (connection, client) in [(1, "a"), (2, "a"), (1, "b"), (3, "c"), (4, long.as_str())] {
             requesters.note(ConnectionId(connection), client, Millis(0));
         }
         let found = |requesters: &EarlyRequesters| {
-            ["a", "b", "c", &long].map(|client| requesters.connection_of(client).map(|connection| connection.0))
+            ["a", "b", "c", long.as_str()].map(|client| requesters.connection_of(client).map(|connection| connection.0))
         };
         assert_eq!(found(&requesters), [Some(1), None, Some(3), None]);
 
