@@ -112,6 +112,8 @@ const FIXED: &[&str] = &[
     "unfinishedRetirement",
     // This key only affects the validation of one gRPC request.
     "maxDelayTimeMills",
+    // No simulated client has a namespace.
+    "ownNamespaces",
     // A simulation has one thread.
     "sessionThreads",
     "kvConfigPath",

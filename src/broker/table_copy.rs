@@ -142,6 +142,9 @@ pub(crate) struct TableChanges {
     pub commits: Option<Commits>,
     /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
     pub writable: Option<bool>,
+    /// Whether the master's `brokerPermission` forbids reads.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unreadable: bool,
     /// The master's `unfinishedRetirement` setting, which is set while a `metaq broker retire` has closed the replica
     /// group to sends. Older releases do not send it.
     pub retirement: Option<String>,

@@ -7,7 +7,7 @@ use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
 use crate::broker::send::SendRules;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::config::{promises, used};
+use crate::config::{promises, shared, used};
 
 /// The settings and what the rules make of them; replaced as a whole when a request changes settings.
 #[derive(Clone, Debug)]
@@ -39,6 +39,7 @@ impl Settings {
         Snapshot {
             promises: promises::of(&running),
             stored_promises: promises::of(&stored),
+            stored_shared: shared::of(&stored),
             running,
             stored,
             send: self.send,

@@ -53,6 +53,14 @@ pub enum SetError {
         /// The key that was probably meant.
         nearest: String,
     },
+    /// The key is unknown, and looks like a misspelt setting with which the server would keep more.
+    #[error("unknown setting `{key}`, did you mean `{nearest}`? Ignoring it could lose data: correct it or remove it")]
+    KeepsLess {
+        /// The unknown key.
+        key: String,
+        /// The key that was probably meant.
+        nearest: String,
+    },
 }
 
 impl SetError {

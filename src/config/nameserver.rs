@@ -71,13 +71,18 @@ impl NameServerSettings {
     /// warnings. An invalid value is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<SetError>, SetError> {
         let mut unknown = Vec::new();
+        let mut ignored = Vec::new();
         for (key, value) in keys::pairs(Server::NameServer, text)? {
             match self.set(&key, &value).map_err(|error| super::near_miss::at_start(&key, error)) {
                 Ok(()) => {}
-                Err(error @ SetError::UnknownKey { .. }) => unknown.push(error),
+                Err(error @ SetError::UnknownKey { .. }) => {
+                    unknown.push(error);
+                    ignored.push((key, value));
+                }
                 Err(error) => return Err(error),
             }
         }
+        ignored.iter().try_for_each(|(key, value)| super::near_miss::check_keeping(self, key, value))?;
         Ok(unknown)
     }
 

@@ -1,13 +1,12 @@
 //! The promised settings: those that clients rely on, such as the retention. `cluster health` warns if masters differ
-//! in one, and `broker replace` refuses a new broker with a weaker value. With failover, a run-time change applies to
-//! the whole replica group.
+//! in one, and `broker replace` refuses a new broker with a weaker value.
 
 use std::collections::BTreeMap;
 
 use Promise::{AtLeast, Compared, Keeps, SameValue, UpTo};
 
-use super::broker::{BODY_BYTES_MAX, BrokerConfig, BrokerSettings};
-use super::{keys, used};
+use super::broker::{BODY_BYTES_MAX, BrokerSettings};
+use super::keys;
 use crate::maps::CollectMap;
 
 /// Promised settings by key, as text.
@@ -96,15 +95,6 @@ pub(crate) fn weaker_keys<'a>(own: &'a Values, of_master: &'a Values) -> impl It
     PROMISES.iter().filter_map(|(key, promise)| promise.is_broken(of_master.get(*key)?, own.get(*key)?).then_some(*key))
 }
 
-/// The replica group's values that a member has to adopt: those that differ from its `own` and are not protected.
-pub(crate) fn to_take(config: &BrokerConfig, own: &Values, of_group: &Values) -> Values {
-    let mut values = Vec::from_iter(of_group.clone());
-    // An earlier release saved the requested values, not the effective ones.
-    used::replace_changes(&mut values);
-    values.retain(|(key, value)| own.get(key).is_some_and(|own| *own != *value) && !config.is_protected(key));
-    values.collect_map()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -126,19 +116,10 @@ mod tests {
     }
 
     #[test]
-    fn a_member_takes_only_promised_keys_that_are_not_protected() {
-        let own = with("configBlackList=maxMessageSize");
-        let pairs = [("fileReservedTime", "720"), ("maxMessageSize", "9"), ("aclEnable", "true"), ("brokerName", "x")];
-        let of_group = Values::from(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())));
-        assert_eq!(Vec::from_iter(to_take(&own.config, &of(&own), &of_group).into_keys()), ["fileReservedTime"]);
-    }
-
-    #[test]
     fn a_value_that_an_earlier_release_shows_too_large_is_met() {
         let own = with("maxMessageSize=16711680");
         let of_master = Values::from([("maxMessageSize".to_owned(), "16777216".to_owned())]);
         assert!(!is_less(&of(&own), &of_master));
-        assert_eq!(to_take(&own.config, &of(&own), &of_master), Values::new());
     }
 
     #[test]

@@ -111,6 +111,7 @@ pub fn build_tables() {
     LazyLock::force(&OF_BROKER);
     LazyLock::force(&OF_NAME_SERVER);
     LazyLock::force(&super::security::DEFAULTS);
+    LazyLock::force(&super::shared::KEYS);
 }
 
 /// Adds the rows of `T` under their key names. Serde lists the keys in the order of the table.

@@ -13,7 +13,7 @@ const PATH_BYTES_MAX: usize = 4095;
 const NAME_BYTES_MAX: usize = 253;
 
 /// Whether the key names a file or folder.
-pub(super) fn is_path(key: &str) -> bool {
+pub(crate) fn is_path(key: &str) -> bool {
     rows::of(key).is_path
 }
 

@@ -32,8 +32,16 @@ use crate::ops::pull::Reader;
 use crate::ops::routes::Routes;
 use crate::ops::send::Writer;
 
-/// How often the warning that a namespace has no effect is logged, for each namespace.
+/// How often the refusal of a namespace is logged, for each namespace.
 const NAMESPACE_EVERY: Duration = Duration::from_secs(3_600);
+
+/// The refusal of a request in a namespace that the cluster does not call its own.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the namespace `{0}` is refused, because all namespaces would share topics and groups: if the whole cluster is this \
+     namespace's, add it to the broker setting ownNamespaces; otherwise use no namespace, and names like `{0}%topic`"
+)]
+struct ForeignNamespace(String);
 
 /// All parts of a broker that a front end uses. The front end passes each operation only the parts that it needs.
 pub(crate) struct Backend {
@@ -136,16 +144,17 @@ impl Backend {
         GroupReporter { node, log, tables, peers, retries }
     }
 
-    /// Warns that the namespace in a client's request has no effect. An empty one is ignored.
-    fn note_namespace(&self, namespace: &str) {
-        if !namespace.is_empty() && lock(&self.namespaces).pass(shown(namespace).to_string(), self.node.now()).is_some()
-        {
-            tracing::warn!(
-                namespace = shown(namespace),
-                "a client's namespace has no effect: all namespaces share topics and groups; to keep them apart, name them \
-                 NAMESPACE%topic and NAMESPACE%group"
-            );
+    /// Refuses a client's namespace unless it is empty or one of the cluster's own. A namespace separates nothing, so
+    /// serving it would mix the messages of several. The refusal is logged too, because consumers hide most errors.
+    fn check_namespace(&self, namespace: &str) -> Result<(), ForeignNamespace> {
+        if namespace.is_empty() || self.node.settings().extra.owns_namespace(namespace) {
+            return Ok(());
         }
+        let refusal = ForeignNamespace(shown(namespace).to_string());
+        if lock(&self.namespaces).pass(refusal.0.clone(), self.node.now()).is_some() {
+            tracing::warn!("{refusal}");
+        }
+        Err(refusal)
     }
 
     /// The remoting connections by id.

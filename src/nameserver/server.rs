@@ -3,6 +3,7 @@
 use crate::config::keys::SetError;
 use crate::config::nameserver::{ChangeError, NameServerSettings};
 use crate::config::pending::Pending;
+use crate::config::pins::Pins;
 use crate::config::used;
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
@@ -36,6 +37,7 @@ pub struct NameServer {
     has_standby_routes: bool,
     /// The outside port, or 0 if there is none.
     outside_port: u16,
+    pins: Pins,
 }
 
 impl NameServer {
@@ -54,6 +56,7 @@ impl NameServer {
             started_with: settings,
             has_standby_routes: false,
             outside_port: 0,
+            pins: Pins::default(),
         }
     }
 
@@ -71,6 +74,16 @@ impl NameServer {
     /// With the setting `outsidePort`.
     pub(crate) fn with_outside_port(self, outside_port: u16) -> Self {
         NameServer { outside_port, ..self }
+    }
+
+    /// With the keys that each start sets, whatever a request has saved.
+    pub(crate) fn with_pins(self, mut pins: Pins) -> Self {
+        pins.retain(|key| !self.settings().protects(key));
+        NameServer { pins, ..self }
+    }
+
+    pub(crate) fn pins(&self) -> &Pins {
+        &self.pins
     }
 
     /// The saved values that wait for a restart.
@@ -297,6 +310,9 @@ impl NameServer {
 
     fn update_settings(&mut self, body: &[u8], effects: &mut Vec<Effect>) -> Response {
         let text = String::from_utf8_lossy(body);
+        if let Err(pinned) = self.pins.check_request(self.settings(), &text) {
+            return Response::error(response::SYSTEM_ERROR, pinned.to_string());
+        }
         match self.settings().changed_by(&text) {
             Ok((settings, _)) if self.outside_port != 0 && settings.listen_port == self.outside_port => {
                 let reason = "it is this NameServer's outsidePort".to_owned();

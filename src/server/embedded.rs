@@ -4,14 +4,18 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 
 use super::broker::BrokerHandle;
 use super::security::share_with_nameserver;
 use super::store_name;
-use crate::actors::nameserver::NameServerHandle;
+use crate::actors::nameserver::{Beside, NameServerHandle};
+use crate::actors::settings_file::SettingsFile;
 use crate::config::broker::BrokerSettings;
+use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
+use crate::config::pins::Pins;
+use crate::config::{properties, values};
 use crate::env::{Env, TaskScope};
 
 /// Settings for small files, since a test does not need segments of a gigabyte.
@@ -51,6 +55,7 @@ impl Embedded {
     ///
     /// `settings` are additional lines of broker.conf. Files are small unless they say otherwise. Unless they set a
     /// disk ratio, a disk with 16 GiB free never counts as full; `diskSpaceEnoughBytes` sets another amount.
+    /// Changes that requests have saved in `data` apply too.
     ///
     /// # Errors
     /// If the settings are invalid, or one of the servers cannot start.
@@ -63,15 +68,27 @@ impl Embedded {
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();
         all.extra.expect_shared_disk();
+        let saved = saved_changes(env, &all.config.settings_path())?;
         let name = store_name::kept_or(env, data, store_name::DEFAULT)?;
-        let unknown = all.apply(&format!("{SMALL}brokerName={name}\n{settings}"))?;
+        let unknown = all.apply(&format!("{SMALL}{saved}brokerName={name}\n{settings}"))?;
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }
         anyhow::ensure!(!all.extra.exports_metrics(), "settings: an embedded broker has no metrics port");
+        let mut pins = Pins::default();
+        pins.add("the program", &["bindAddress", "listenPort", "namesrvAddr"]);
+        all.pins.0 = pins.clone();
+        for (key, _) in properties::parse(settings) {
+            all.pins.0.add("the program", &[&key]);
+        }
+        let mut of_nameserver = NameServerSettings::default();
+        of_nameserver.apply(&saved_changes(env, &data.join(&of_nameserver.config_store_path))?)?;
         let security = share_with_nameserver(env, &mut all, data).await?;
+        let beside = Beside { pins, ..Beside::default() };
+        let no_controller = ControllerConfig::default();
         let nameserver =
-            NameServerHandle::start_with(env, NameServerSettings::default(), &security, any_port, data).await?;
+            NameServerHandle::start_beside(env, of_nameserver, &security, &no_controller, any_port, data, beside)
+                .await?;
         let address = nameserver.address().to_string();
         all.config.namesrv_addr = address.clone();
         let broker = match BrokerHandle::start_with(env, all, any_port).await {
@@ -104,4 +121,17 @@ impl Embedded {
         self.nameserver.stop().await;
         self.tasks.failure().map_or(stopped, |failure| Err(failure.into()))
     }
+}
+
+/// The run-time changes in the file at `path`, without a store's path and without values that are no longer valid.
+fn saved_changes(env: &Env, path: &Path) -> Result<String> {
+    let saved = SettingsFile::read_if_there(&*env.disk, path);
+    let saved = saved.with_context(|| format!("settings file {} cannot be read", path.display()))?;
+    let mut text = String::new();
+    for (key, value) in properties::parse(&saved) {
+        if !values::is_path(&key) && values::check(&key, &value).is_ok() {
+            properties::write(&mut text, &key, &value);
+        }
+    }
+    Ok(text)
 }

@@ -64,6 +64,20 @@ pub async fn start_nameserver(
     data: &Path,
     brokers: &[BrokerSettings],
 ) -> Result<(NameServerHandle, StoresOpening)> {
+    let beside = Beside { also_at, ..Beside::default() };
+    start_nameserver_beside(env, settings, controller, address, beside, data, brokers).await
+}
+
+/// [`start_nameserver`] with more of what its process knows.
+pub(crate) async fn start_nameserver_beside(
+    env: &Env,
+    settings: NameServerSettings,
+    controller: &ControllerConfig,
+    address: SocketAddr,
+    beside: Beside,
+    data: &Path,
+    brokers: &[BrokerSettings],
+) -> Result<(NameServerHandle, StoresOpening)> {
     opening::refuse_unfinished_recovery(env, data)?;
     refuse_standby_folder(env, data)?;
     let mut founders = BTreeSet::new();
@@ -90,7 +104,7 @@ pub async fn start_nameserver(
         let kept = former.iter().filter(|(name, group)| group.retired && !founders.contains(*name));
         retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
     }
-    let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, also_at, ..Beside::default() };
+    let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, ..beside };
     let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

@@ -93,6 +93,7 @@ pub const SUBJECT: Subject = Subject {
         (administered::ADMINISTERED, 2),
         (settings::SETTINGS, 2),
         (settings::FLUSH, 2),
+        (settings::SHARED, 2),
         (teams::TEAMS, 2),
         (teams::LOST_LINKS, 1),
         (throttle::THROTTLE, 4),

@@ -1,4 +1,4 @@
-//! Promised settings belong to the replica group (INV-FO-8). Every member starts with lesser ones, as if by
+//! Changed settings belong to the replica group (INV-FO-8). Every member starts with lesser ones, as if by
 //! `--set`.
 
 use std::sync::Arc;
@@ -39,6 +39,22 @@ pub const FLUSH: Scenario = Scenario {
     play: |world, plan| play_flush(world, plan).boxed_local(),
 };
 
+pub const SHARED: Scenario = Scenario {
+    name: "failover_shared_settings",
+    mark: "changed settings held at every member",
+    story: "settings that every member has by a flag are changed while one is down or wiped; each member then becomes master",
+    draft: draft_shared,
+    play: |world, plan| play_shared(world, plan).boxed_local(),
+};
+
+/// Keys, each with the members' own value and the changed one.
+const SHARED_KEYS: [(&str, &str, &str); 5] = [
+    ("brokerHeartbeatInterval", "250", "100"),
+    ("changesReservedTime", "24", "2400"),
+    ("cleanFileForciblyEnable", "true", "false"),
+    ("diskSpaceCleanForciblyRatio", "80", "85"),
+    ("popOpenMax", "1000", "700000"),
+];
 const SYNC_FLUSH: &str = "flushDiskType=SYNC_FLUSH";
 const LONGER: &str = "fileReservedTime=720";
 const AGE_MS: i64 = 2 * 3_600_000;
@@ -153,4 +169,56 @@ fn check_synced(world: &World, member: NodeId, message: u64) -> Verdict {
     }
     let finding = format!("{SYNC_FLUSH} was acknowledged, and {} has not synced {message}", world.name(member));
     Err(Violation::new(TABLES, finding))
+}
+
+fn draft_shared(draft: &mut Draft) {
+    let layout = cluster(draft).failover();
+    layout.apart = true;
+    layout.members.extend(SHARED_KEYS.map(|(key, own, _)| (key.to_owned(), own.to_owned())));
+}
+
+async fn play_shared(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let caller = Caller::start(&stage).await?;
+    let workload = stage.begin();
+    caller.fill(3).await?;
+    let changes = SHARED_KEYS.map(|(key, _, changed)| format!("{key}={changed}\n"));
+    let members = &stage.members[0];
+
+    // The master dies as soon as it has confirmed the first change.
+    let first = caller.master();
+    caller.insist(requests::configure_master(changes[0].clone())).await?;
+    kill(&world.name(first), DOWN_MS).apply(&world);
+    caller.await_successor(first).await?;
+    check_master_has(&caller, &changes[..1]).await?;
+    world.sleep(Duration::from_millis(DOWN_MS)).await;
+    stage.become_whole().await?;
+
+    change_in_absence(&caller, &changes[1..].concat()).await?;
+    for node in members {
+        kill(&world.name(*node), 100).apply(&world);
+    }
+    world.sleep(Duration::from_millis(200)).await;
+    stage.become_whole().await?;
+    for node in members {
+        let old = caller.master();
+        if old != *node {
+            stage.promote(*node, false).await;
+            caller.await_successor(old).await?;
+            stage.become_whole().await?;
+        }
+        check_master_has(&caller, &changes).await?;
+    }
+    sometimes!("changed settings held at every member");
+
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+async fn check_master_has(caller: &Caller, changes: &[String]) -> Verdict {
+    let settings = caller.insist(Command::request(request::GET_BROKER_CONFIG)).await?;
+    let settings = String::from_utf8_lossy(&settings.body);
+    let Some(change) = changes.iter().find(|change| !settings.contains(*change)) else { return Ok(()) };
+    let master = caller.stage.world.name(caller.master());
+    Err(Violation::new(TABLES, format!("{} was acknowledged, and {master} lacks it", change.trim())))
 }

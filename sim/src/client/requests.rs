@@ -411,6 +411,11 @@ pub fn configure(lines: impl Into<Vec<u8>>) -> Command {
     Command::request(request::UPDATE_BROKER_CONFIG).with_body(lines)
 }
 
+/// [`configure`] for a whole replica group with failover, which a slave refuses.
+pub fn configure_master(lines: impl Into<Vec<u8>>) -> Command {
+    configure(lines).with("masterOnly", "true")
+}
+
 /// Makes a slave the master. `despite_master` forces that although the NameServers list a master, and `despite_others`
 /// although other slaves are unreachable or have a longer log.
 pub fn promote(despite_master: bool, despite_others: bool) -> Command {

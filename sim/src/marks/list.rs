@@ -108,6 +108,7 @@ pub(super) const OF_SUBJECTS: &[&str] = &[
     "a member that was cut from the leader rejoined",
     "a longer retention outlasted its master",
     "a returning member synced as its group promises",
+    "changed settings held at every member",
     "a drain was found at the next master",
     "a master was cut off right after a slow probe",
     "all members were restarted in turn",

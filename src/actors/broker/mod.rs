@@ -14,6 +14,7 @@ pub(crate) mod roster;
 pub(crate) mod route_lookup;
 pub(crate) mod metadata_flusher;
 pub(crate) mod other_starts;
+pub(crate) mod pinned;
 pub(crate) mod pop_journal;
 pub(crate) mod promotion_record;
 pub(crate) mod rate_exchange;

@@ -1,4 +1,4 @@
-//! The run-time changes of the settings that all members of a replica group must share (promised settings). Each member
+//! The run-time changes of the settings that all members of a replica group share. Each member
 //! keeps them in `config/groupSettings.json`, and at a start they override its own.
 
 use std::path::{Path, PathBuf};
@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::actors::locking::lock;
 use crate::actors::saved::Saved;
 use crate::config::broker::InEffect;
-use crate::config::promises::{self, Values};
+use crate::config::promises::Values;
+use crate::config::shared;
 use crate::env::Env;
 use crate::proto::body::config_files::ConfigFile;
 
@@ -61,7 +62,7 @@ impl GroupSettings {
 
     /// The name and the content of the file, for a backup.
     pub(crate) fn file(&self) -> (String, Vec<u8>) {
-        (Content::NAME.to_owned(), Content { settings: self.values() }.print())
+        (Content::NAME.to_owned(), Content { settings: shared::for_another_site(self.values()) }.print())
     }
 
     /// Overrides `own` with the values in a backup's `files`.
@@ -72,7 +73,7 @@ impl GroupSettings {
     ) -> Result<()> {
         let Some(file) = files.get(Content::NAME) else { return Ok(()) };
         let content: Content = serde_json::from_slice(file).context("the backup's settings are malformed")?;
-        for (key, value) in promises::to_take(&own.config, &promises::of(own), &content.settings) {
+        for (key, value) in shared::to_take(&own.config, &shared::of(own), &content.settings) {
             own.set(&key, &value).context("cannot take a setting of the backup")?;
         }
         Ok(())
@@ -97,13 +98,22 @@ impl GroupSettings {
 }
 
 fn override_own(InEffect { settings, warnings }: &mut InEffect, of_group: &Values) {
-    for (key, value) in promises::to_take(&settings.config, &promises::of(settings), of_group) {
+    let own = shared::of(settings);
+    for (key, value) in shared::to_take(&settings.config, &own, of_group) {
         warnings.push(match settings.set(&key, &value) {
             Ok(()) => format!(
                 "{key}={value}: the replica group's value overrides this member's; change it with `metaq cluster config set`"
             ),
             Err(error) => format!("cannot take a setting of the replica group: {error}"),
         });
+    }
+    if let Err(conflict) = settings.check_failover() {
+        warnings
+            .push(format!("this member keeps its own timeouts, because with those of its replica group {conflict}"));
+        for (key, value) in own.iter().filter(|(key, _)| conflict.keys.contains(&key.as_str())) {
+            // This cannot fail: the member had that value.
+            let _ = settings.set(key, value);
+        }
     }
 }
 

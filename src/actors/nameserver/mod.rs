@@ -30,6 +30,7 @@ use super::security::{Security, Site};
 use crate::broker::flow::Permit;
 use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
+use crate::config::pins::Pins;
 use crate::config::security::SecurityConfig;
 use crate::env::{Canary, ConnectionId, Env, Millis, TaskScope, spawn, spawn_actor};
 use crate::nameserver::ClientSides;
@@ -37,7 +38,7 @@ use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
 use crate::proto::body::route::{CLIENT_SIDE, SIDE_OF};
-use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
+use crate::proto::body::route::{NAMESERVER_ID, PINNED_SETTINGS, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{Command, Head, Response, Serialization, request, response};
@@ -67,6 +68,8 @@ pub(crate) struct Beside {
     pub standby: Option<StandbySource>,
     /// Further addresses at which the main port listens.
     pub also_at: BTreeSet<IpAddr>,
+    /// The settings that the process's flags and variables set.
+    pub pins: Pins,
 }
 
 /// Gives a standby's present status.
@@ -147,7 +150,7 @@ impl NameServerHandle {
         config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
-        Beside { founding, observer, standby, also_at }: Beside,
+        Beside { founding, observer, standby, also_at, pins }: Beside,
     ) -> Result<Self> {
         config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
@@ -165,6 +168,7 @@ impl NameServerHandle {
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval);
         let rules = NameServer::new(settings, kv, now(env))
             .with_canaries(env.canaries())
+            .with_pins(pins)
             .with_outside_port(config.outside_port)
             .with_standby_routes(config.standby_routes);
         let peers = config.peers();
@@ -439,6 +443,9 @@ impl State {
                 let mut response = Response::success().with(NAMESERVER_ID, self.id.clone());
                 if let Some(values) = self.rules.pending_settings().in_effect() {
                     response = response.with(SETTINGS_IN_EFFECT, values);
+                }
+                if let Some(pins) = self.rules.pins().to_text() {
+                    response = response.with(PINNED_SETTINGS, pins);
                 }
                 let warnings = self.warnings();
                 if !warnings.is_empty() {

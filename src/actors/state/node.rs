@@ -14,7 +14,7 @@ use crate::broker::modules::Modules;
 use crate::broker::role::{MASTER_ID, Role};
 use crate::config::broker::{BrokerRole, BrokerSettings, SEGMENT_SIZE_KEY};
 use crate::config::pending::Pending;
-use crate::config::promises;
+use crate::config::{promises, shared};
 use crate::env::{Env, Millis};
 use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
@@ -220,7 +220,9 @@ impl Node {
     pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
         let running = self.settings().with_runtime_keys_of(&stored);
         let stored_promises = promises::of(&stored);
-        self.set_settings(Settings { stored, stored_promises, ..Settings::new(running, self.advertised, &self.role) });
+        let stored_shared = shared::of(&stored);
+        let derived = Settings::new(running, self.advertised, &self.role);
+        self.set_settings(Settings { stored, stored_promises, stored_shared, ..derived });
     }
 }
 

@@ -9,6 +9,7 @@ use crate::broker::send::{SendRules, stamps};
 use crate::broker::timer::TimerRules;
 use crate::config::broker::BrokerSettings;
 use crate::config::promises::{self, Values};
+use crate::config::shared;
 use crate::env::Millis;
 
 /// A snapshot of the broker's settings, replaced as a whole at each change. It dereferences to the settings in effect.
@@ -17,10 +18,12 @@ pub(crate) struct Settings {
     pub running: BrokerSettings,
     /// The settings for the next start: `running` plus the saved changes that need a restart.
     pub stored: BrokerSettings,
-    /// The values in `running` of the settings that a replica group must share. Each poll of a slave compares them.
+    /// The values in `running` of the promised settings. Each poll of a slave compares them.
     pub promises: Values,
-    /// The values in `stored` of the settings that a replica group must share.
+    /// The values in `stored` of the promised settings.
     pub stored_promises: Values,
+    /// The values in `stored` of the settings that a replica group can keep.
+    pub stored_shared: Values,
     pub send: SendRules,
     pub pull: PullRules,
 }
@@ -66,6 +69,15 @@ impl Settings {
             role: role.clone(),
         };
         let promises = promises::of(&running);
-        Settings { stored: running.clone(), running, stored_promises: promises.clone(), promises, send, pull }
+        let stored_shared = shared::of(&running);
+        Settings {
+            stored: running.clone(),
+            running,
+            stored_promises: promises.clone(),
+            stored_shared,
+            promises,
+            send,
+            pull,
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Shows the settings of running brokers and NameServers.
 
 mod reach;
+mod selection;
 pub mod set;
 mod stops;
 

@@ -40,14 +40,6 @@ impl Target {
         self.address = address;
         Ok(answer)
     }
-
-    /// Fetches the server's settings as Java properties text.
-    pub async fn settings(&self, cluster: &Cluster) -> Result<String> {
-        Ok(match self.id {
-            Some(_) => cluster.admin.broker_settings(&self.address).await?,
-            None => cluster.admin.nameserver_settings(&self.address).await?,
-        })
-    }
 }
 
 /// The NameServers that the argument `word` selects; empty if it selects brokers.

@@ -67,12 +67,14 @@ pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) 
     settings.config.listen_port = shifted(first.config.listen_port)?;
     settings.extra.advertised_port = shifted(first.extra.advertised_port)?;
     settings.extra.grpc_server_port = 0;
-    for (own, of_first) in [
-        (&mut settings.extra.service_address, &first.extra.service_address),
-        (&mut settings.extra.outside_address, &first.extra.outside_address),
+    settings.pins.0.add("--groups", &["advertisedPort", "brokerIP1", "grpcServerPort"]);
+    for (key, own, of_first) in [
+        ("serviceAddress", &mut settings.extra.service_address, &first.extra.service_address),
+        ("outsideAddress", &mut settings.extra.outside_address, &first.extra.outside_address),
     ] {
         if !of_first.is_empty() {
             *own = with_port(of_first, |port| Ok(shifted(port)?))?;
+            settings.pins.0.add("--groups", &[key]);
         }
     }
     Ok(())

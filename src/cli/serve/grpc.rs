@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::admin::address::resolve;
 use crate::cli::support::output::{say, tell};
-use crate::config::broker::ExtraConfig;
+use crate::config::broker::{BrokerSettings, ExtraConfig};
 use crate::env::{Env, Listener};
 use crate::server::BrokerHandle;
 
@@ -41,6 +41,13 @@ impl GrpcArgs {
         let address = (flag != "off").then(|| resolve(flag)).transpose()?;
         extra.grpc_server_port = address.map_or(0, |address| address.port());
         Ok(address)
+    }
+
+    /// Keeps requests from changing a port that the flag sets.
+    pub fn pin(&self, settings: &mut BrokerSettings) {
+        if self.grpc.is_some() {
+            settings.pins.0.add("--grpc", &["grpcServerPort"]);
+        }
     }
 
     /// Listens at the address of `--grpc`. Without that flag and `grpcServerPort`, tries the default port on the host

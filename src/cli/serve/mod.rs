@@ -42,7 +42,7 @@ use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
-use crate::actors::nameserver::NameServerHandle;
+use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::actors::security::{own_client_tls, with_tls_file};
 use crate::admin::Cluster;
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
@@ -114,11 +114,12 @@ pub fn nameserver(
         args.set.splice(..0, secrets.nameserver_settings());
         (all, _) = settings::nameserver(&args, peers.peers.as_deref())?;
     }
-    let OfNameServer { mut settings, security, controller, is_told_open } = all;
+    let OfNameServer { mut settings, security, controller, is_told_open, mut pins } = all;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.bind_address, "--listen", address);
         settings.listen_port = address.port();
+        pins.add("--listen", &settings::LISTEN_KEYS);
     }
     if args.print {
         let security = with_tls_file(&env, &security)?;
@@ -140,8 +141,9 @@ pub fn nameserver(
         let stop = stop_needed();
         let enforced = with_tls_file(&env, &security)?;
         let kv_config = settings.kv_config_path.clone();
+        let beside = Beside { pins, ..Beside::default() };
         let nameserver =
-            NameServerHandle::start_with_controller(&env, settings, &security, &controller, address, &data).await?;
+            NameServerHandle::start_beside(&env, settings, &security, &controller, address, &data, beside).await?;
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
         }
@@ -186,11 +188,13 @@ pub fn broker(
         settings = settings::broker(&args, failover)?;
     }
     let grpc_address = grpc.apply(&mut settings.extra)?;
+    grpc.pin(&mut settings);
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.extra.bind_address, "--listen", address);
         config.listen_port = address.port();
+        settings.pins.0.add("--listen", &settings::LISTEN_KEYS);
     }
     config.check_ports().map_err(UsageError)?;
     if args.print {

@@ -61,6 +61,9 @@ pub fn member_config(
     }
     let mut settings = settings::member(config, &data, sets, has_peers)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
+    let pins = &mut settings.pins.0;
+    pins.add("--broker", &settings::LISTEN_KEYS);
+    pins.add("--nameserver", &["namesrvAddr"]);
     let config = &mut settings.config;
     if config.broker_name.is_empty() {
         // The slaves' stores are in a folder of the first store, and have its name.
@@ -75,11 +78,14 @@ pub fn member_config(
         config.broker_role = BrokerRole::Slave;
         // The master's port serves the whole group, also after a promotion.
         settings.extra.grpc_server_port = 0;
+        pins.add("--slaves", &["brokerId", "brokerRole", "grpcServerPort"]);
+        pins.starts_as_slave = true;
     }
     if id > 0 {
         config.store_path_root_dir = data.display().to_string();
         config.store_path_commit_log = String::new();
         config.ha_listen_port = 0;
+        pins.add("--slaves", &["advertisedPort", "haListenPort", "outsideAddress"]);
     }
     Ok(settings)
 }

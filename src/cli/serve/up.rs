@@ -31,15 +31,17 @@ use super::{
     announce_ready, create_store_folder, enforced, exit_code, first_failure, notify_systemd, print_broker,
     print_nameserver, print_settings, refuse_open_ports, run, stop_members, store_of,
 };
+use crate::actors::nameserver::Beside;
 use crate::actors::security::with_tls_file;
 use crate::admin::address::{reachable, resolve};
 use crate::admin::failure::UsageError;
 use crate::admin::text::words;
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
+use crate::config::pins::Pins;
 use crate::env::{Env, Listener, real};
 use crate::http::{Host, Http, HttpArgs};
-use crate::server::node::start_nameserver;
+use crate::server::node::start_nameserver_beside;
 use crate::server::{BrokerHandle, check_history, preview_settings, share_with_nameserver};
 
 /// The options of `up` that were added after [`UpArgs`] was released.
@@ -70,7 +72,7 @@ pub fn up(
     if let Some(name) = standby.standby {
         return standby::standby(args, name, of_nameserver, secure, http);
     }
-    let OfNameServer { settings, mut controller, .. } = of_nameserver;
+    let OfNameServer { settings, mut controller, mut pins, .. } = of_nameserver;
     peers::check_flags(&args, secure.secure, &controller)?;
     let has_peers = !controller.peers().is_empty();
     run(async move {
@@ -116,6 +118,12 @@ pub fn up(
         if args.print {
             return Ok(ExitCode::SUCCESS);
         }
+        grpc.pin(&mut configs[0]);
+        if temporary.is_some() {
+            // No later start can undo a change.
+            pins = Pins::default();
+            configs.iter_mut().for_each(|settings| settings.pins.0 = Pins::default());
+        }
         if own_name::wait(&env, &configs[0].config, &mut stop).await? == Waited::Stopped {
             return Ok(ExitCode::SUCCESS);
         }
@@ -145,8 +153,9 @@ pub fn up(
         if controller.outside_port == 0 && !configs[0].extra.outside_address.is_empty() {
             controller.outside_port = default_outside_port(nameserver_address)?;
         }
+        let beside = Beside { also_at: loopbacks, pins, ..Beside::default() };
         let (nameserver, opening) =
-            start_nameserver(&env, settings, &controller, nameserver_address, loopbacks, &args.data, &configs)
+            start_nameserver_beside(&env, settings, &controller, nameserver_address, beside, &args.data, &configs)
                 .await
                 .context("the NameServer did not start")?;
         let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 
+use serde::Serialize;
+
 use super::layers::Layers;
 use super::output::tell;
 use crate::admin::failure::UsageError;
@@ -10,6 +12,7 @@ use crate::config::broker::BrokerSettings;
 use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
+use crate::config::near_miss;
 use crate::config::security::{ALIASES, SecurityConfig};
 
 const PREFIX: &str = "METAQ_SET_";
@@ -39,6 +42,18 @@ pub(crate) fn warn_of_missing_prefixes() {
     for key in BTreeSet::from_iter(keys.filter(|key| std::env::var_os(key).is_some())) {
         tell!("warning: the environment variable `{key}` sets nothing; for that setting, name it {PREFIX}{key}");
     }
+}
+
+/// Refuses a variable that lacks the prefix, if the server with these `settings` keeps less than it asks for.
+pub(crate) fn check_missing_prefixes(settings: &impl Serialize) -> Result<(), UsageError> {
+    for (key, _) in keys::list(settings) {
+        if std::env::var(&key).is_ok_and(|value| near_miss::may_keep_more(settings, &key, &value)) {
+            return Err(UsageError(format!(
+                "the environment variable `{key}` sets nothing, which could lose data: name it {PREFIX}{key}, or remove it"
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn broker_key(name: &str) -> String {

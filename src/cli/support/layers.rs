@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
+use serde::Serialize;
 
 use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
 use crate::admin::failure::UsageError;
 use crate::cli::support::output::tell;
 use crate::config::keys::{self, SetError};
+use crate::config::pins::Pins;
 use crate::config::{near_miss, properties, values};
 use crate::env::real;
 
@@ -36,6 +38,8 @@ enum Origin {
     },
     Set,
     Flag(String),
+    /// A value that applies only because no other source has one that fits.
+    Fallback(&'static str),
 }
 
 impl Entry {
@@ -45,6 +49,7 @@ impl Entry {
             Origin::File { path, line, .. } => format!("{}: {message} (line {line})", path.display()),
             Origin::Set => message.to_owned(),
             Origin::Flag(flag) => format!("{flag}: {message}"),
+            Origin::Fallback(source) => format!("{source}: {message}"),
         }
     }
 
@@ -120,6 +125,24 @@ impl Layers {
         });
     }
 
+    /// Adds a value that a later start drops if a request has saved another one.
+    pub(crate) fn fallback(&mut self, source: &'static str, key: &str, value: &str) {
+        self.entries.push(Entry { key: key.to_owned(), value: value.to_owned(), origin: Origin::Fallback(source) });
+    }
+
+    /// The keys that flags and variables set.
+    pub(crate) fn pins(&self) -> Pins {
+        let mut pins = Pins::default();
+        for entry in &self.entries {
+            match &entry.origin {
+                Origin::Set => pins.add("the server's command line", &[&entry.key]),
+                Origin::Flag(flag) => pins.add(flag, &[&entry.key]),
+                Origin::File { .. } | Origin::Fallback(_) => {}
+            }
+        }
+        pins
+    }
+
     /// Adds layers that override the present ones.
     pub(crate) fn extend(&mut self, later: Layers) {
         self.entries.extend(later.entries);
@@ -171,14 +194,19 @@ impl Layers {
         keys.iter().filter_map(|key| self.entries.iter().rposition(|entry| entry.key == *key)).collect()
     }
 
-    /// Passes the last value of each key to `set`, and prints the warnings.
+    /// Gives `settings` the last value of each key with `set`, and prints the warnings.
     ///
     /// # Errors
     /// Lists every value that was refused. Missing features come first: they explain why other values are invalid.
-    pub(crate) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
+    pub(crate) fn apply<S: Serialize>(
+        self,
+        settings: &mut S,
+        set: fn(&mut S, &str, &str) -> Result<(), SetError>,
+    ) -> Result<()> {
         let mut failed = Vec::new();
+        let mut unknown = Vec::new();
         for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {
-            match set(&entry.key, &entry.value).map_err(|error| near_miss::at_start(&entry.key, error)) {
+            match set(settings, &entry.key, &entry.value).map_err(|error| near_miss::at_start(&entry.key, error)) {
                 Ok(()) if keys::is_harmless(&entry.key) => {}
                 Ok(()) => {
                     if let Some(doubt) = values::doubt(&entry.key, &entry.value) {
@@ -187,7 +215,13 @@ impl Layers {
                         tell!("warning: {}", entry.located(&format!("`{key}` is `{value}`: {doubt}")));
                     }
                 }
-                Err(error @ SetError::UnknownKey { .. }) => tell!("warning: {}", entry.located(&error.to_string())),
+                Err(error @ SetError::UnknownKey { .. }) => unknown.push((entry, error)),
+                Err(error) => failed.push((entry, error)),
+            }
+        }
+        for (entry, error) in unknown {
+            match near_miss::check_keeping(settings, &entry.key, &entry.value) {
+                Ok(()) => tell!("warning: {}", entry.located(&error.to_string())),
                 Err(error) => failed.push((entry, error)),
             }
         }
@@ -198,7 +232,7 @@ impl Layers {
         }
         match entry.origin {
             Origin::File { .. } => Err(anyhow!(entry.error(error))),
-            Origin::Set | Origin::Flag(_) => Err(UsageError(entry.error(error)).into()),
+            Origin::Set | Origin::Flag(_) | Origin::Fallback(_) => Err(UsageError(entry.error(error)).into()),
         }
     }
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::route::{NAMESERVER_ID, SETTINGS_IN_EFFECT};
+use crate::proto::body::route::{NAMESERVER_ID, PINNED_SETTINGS, SETTINGS_IN_EFFECT, SHARES_SETTINGS};
 use crate::proto::body::{ConsumeStatsList, KV_DIGESTS, KvTable, ProducerTableInfo};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, MASTER_ONLY, PutKvConfig,
@@ -49,6 +49,10 @@ pub(crate) struct ShownSettings {
     /// The running values of the settings whose saved value needs a restart. Empty from Apache's servers and earlier
     /// releases.
     pub in_effect: String,
+    /// The keys whose change would be undone, each with the source of its value.
+    pub pinned: String,
+    /// Whether the server is a member with failover that copies all shared settings.
+    pub shares_settings: bool,
 }
 
 impl Admin {
@@ -71,7 +75,12 @@ impl Admin {
     pub(crate) async fn shown_settings(&self, address: &str, code: i32) -> Result<ShownSettings, Error> {
         let answer = self.ask(address, Command::request(code)).await?;
         let in_effect = answer.ext(SETTINGS_IN_EFFECT).unwrap_or_default().to_owned();
-        Ok(ShownSettings { saved: String::from_utf8_lossy(&answer.body).into_owned(), in_effect })
+        Ok(ShownSettings {
+            saved: String::from_utf8_lossy(&answer.body).into_owned(),
+            in_effect,
+            pinned: answer.ext(PINNED_SETTINGS).unwrap_or_default().to_owned(),
+            shares_settings: answer.ext(SHARES_SETTINGS).is_some(),
+        })
     }
 
     pub(crate) async fn nameserver_status(&self, address: &str) -> Result<NameServerStatus, Error> {

@@ -81,7 +81,7 @@ pub enum UpdateError {
 
 impl BrokerSettings {
     /// Applies all keys of a properties text. Unknown keys are returned as warnings, unless they resemble a security
-    /// setting. Such a key or an invalid value is an error.
+    /// setting or one that would keep more. Such a key or an invalid value is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
         apply(self, text)
     }
@@ -92,7 +92,7 @@ impl BrokerSettings {
     }
 
     /// Applies the properties text of an UPDATE_BROKER_CONFIG request: all keys or none. Unknown keys are ignored, as
-    /// in RocketMQ, and listed in the result.
+    /// in RocketMQ, and listed in the result, unless they resemble a setting that would keep more.
     pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
         update(self, text)
     }
@@ -163,6 +163,7 @@ impl Table for BrokerSettings {
         self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
         self.segment_size_is_set.0 = before.segment_size_is_set.0 || key == super::SEGMENT_SIZE_KEY;
         self.other_stores = before.other_stores;
+        self.pins.clone_from(&before.pins);
         self.note_set_budgets(before, key);
         if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
             self.extra.on_disk_ratio_set();
@@ -176,13 +177,18 @@ impl Table for BrokerSettings {
 
 fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
     let mut warnings = Vec::new();
+    let mut unknown = Vec::new();
     for (key, value) in keys::pairs(Server::Broker, text)? {
         match set(table, &key, &value).map_err(|error| near_miss::at_start(&key, error)) {
             Ok(_) => {}
-            Err(error @ SetError::UnknownKey { .. }) => warnings.push(Warning::Unknown(error)),
+            Err(error @ SetError::UnknownKey { .. }) => {
+                warnings.push(Warning::Unknown(error));
+                unknown.push((key, value));
+            }
             Err(error) => return Err(error),
         }
     }
+    unknown.iter().try_for_each(|(key, value)| near_miss::check_keeping(table, key, value))?;
     Ok(warnings)
 }
 
@@ -231,6 +237,7 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
     }
     let mut changed = table.clone();
     let mut update = Update::default();
+    let mut unknown = Vec::new();
     update.ignored.extend(repeated.into_iter().map(|(key, _)| Warning::WithoutEffect { key }));
     for (key, value) in pairs {
         match set(&mut changed, &key, &value) {
@@ -244,9 +251,15 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
                 update.changes.push((key, value));
             }
             Ok(None) => update.ignored.push(Warning::WithoutEffect { key }),
-            Err(error @ SetError::UnknownKey { .. }) => update.ignored.push(Warning::Unknown(error)),
+            Err(error @ SetError::UnknownKey { .. }) => {
+                update.ignored.push(Warning::Unknown(error));
+                unknown.push((key, value));
+            }
             Err(error) => return Err(error.into()),
         }
+    }
+    for (key, value) in &unknown {
+        near_miss::check_requested(&changed, key, value)?;
     }
     if keys::merged(table, &changed, &rows::broker_keys(|row| row.locates_store)) != *table {
         return Err(UpdateError::Store);

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use super::BrokerConfig;
+use crate::config::pins::Pins;
 use crate::config::security::{AccessConfig, SecurityConfig};
 use crate::config::{keys, values};
 
@@ -118,6 +119,10 @@ settings! {
     /// In a priority topic, a higher number is delivered first. If false, a lower one is.
     priority_order_asc: bool = true, live;
 
+    /// The client namespaces that stand for this cluster, separated by `;`. They share all topics and groups. A request with
+    /// another namespace is refused. metaq only.
+    own_namespaces: String = String::new(), live;
+
     /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz`, `/readyz` and `/masterz` on
     /// `metricsPromExporterPort`. `DISABLE` does not.
     metrics_exporter_type: String = "DISABLE".to_owned();
@@ -195,6 +200,11 @@ impl ExtraConfig {
     /// Whether `metricsExporterType` enables the metrics port.
     pub(crate) fn exports_metrics(&self) -> bool {
         self.metrics_exporter_type.trim().eq_ignore_ascii_case("PROM")
+    }
+
+    /// Whether `ownNamespaces` lists `namespace`.
+    pub(crate) fn owns_namespace(&self, namespace: &str) -> bool {
+        self.own_namespaces.split(';').any(|own| own.trim() == namespace)
     }
 
     /// Whether `defaultMessageRequestMode` is `POP`.
@@ -307,6 +317,9 @@ pub struct BrokerSettings {
     /// How many other stores the process has on the same disk.
     #[serde(skip)]
     pub(crate) other_stores: Note<u16>,
+    /// The keys that each start sets, whatever a request has saved.
+    #[serde(skip)]
+    pub(crate) pins: Note<Pins>,
 }
 
 /// Metadata about settings, such as whether a key was set explicitly. Comparisons of settings ignore it.

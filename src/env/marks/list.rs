@@ -115,7 +115,7 @@ pub const MARKS: &[&str] = &[
     "a member without its oldest segments was not trusted",
     "a learner was kept out of the in-sync set",
     "a slave fetched a changed consume mode",
-    "a slave took a promised setting from its master",
+    "a slave took a shared setting from its master",
     "a stopping master began to hand over",
     "a member that was cut off turned its clients away",
     "a member of the in-sync set was doubted after a crash",

@@ -15,7 +15,7 @@ use crate::ops::pop::{self, Hiding, handle_of};
 use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::grpc::{
     AckMessageRequest, AckMessageResponse, AckMessageResultEntry, ChangeInvisibleDurationRequest,
-    ChangeInvisibleDurationResponse, ForwardToDeadLetterQueueRequest, Resource, Status, StatusResponse, code, inbound,
+    ChangeInvisibleDurationResponse, ForwardToDeadLetterQueueRequest, Resource, Status, StatusResponse, code,
 };
 use crate::proto::message::receipt::Receipt;
 use crate::proto::remoting::requests::{
@@ -40,9 +40,8 @@ impl<'a> Consuming<'a> {
         group: &'a Option<Resource>,
         topic: &'a Option<Resource>,
     ) -> Result<Self, Status> {
-        call.note_namespace(topic);
-        let topic = inbound::topic(topic)?;
-        let group = inbound::group(group)?;
+        let topic = call.topic(topic)?;
+        let group = call.group(group)?;
         call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
         Ok(Consuming { group, topic })
     }

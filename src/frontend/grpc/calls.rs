@@ -29,7 +29,7 @@ use crate::ops::access::Ticket;
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::frame::{self, FrameError};
 use crate::proto::grpc::headers::{self, Known, Signed};
-use crate::proto::grpc::{Method, Resource, Rpc, Status, StatusResponse};
+use crate::proto::grpc::{Method, Resource, Rpc, Status, StatusResponse, inbound};
 use crate::proto::remoting::request;
 
 /// Approximate memory of a call in progress, besides its request.
@@ -75,10 +75,20 @@ impl Call {
         }
     }
 
-    pub(super) fn note_namespace(&self, resource: &Option<Resource>) {
-        if let Some(resource) = resource {
-            self.backend().note_namespace(&resource.resource_namespace);
-        }
+    /// The valid name of a topic in a namespace that the cluster serves.
+    pub(super) fn topic<'a>(&self, topic: &'a Option<Resource>) -> Result<&'a str, Status> {
+        self.check_namespaces(topic)?;
+        inbound::topic(topic)
+    }
+
+    /// The valid name of a consumer group in a namespace that the cluster serves.
+    pub(super) fn group<'a>(&self, group: &'a Option<Resource>) -> Result<&'a str, Status> {
+        self.check_namespaces(group)?;
+        inbound::group(group)
+    }
+
+    pub(super) fn check_namespaces<'a>(&self, resources: impl IntoIterator<Item = &'a Resource>) -> Result<(), Status> {
+        resources.into_iter().try_for_each(|resource| check_namespace(self.backend(), &resource.resource_namespace))
     }
 
     /// Checks `needs` against the current access rules. Needs that name a stored message are left for a later check.
@@ -195,13 +205,17 @@ fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Resul
     meter.requests.fetch_add(1, Ordering::Relaxed);
     let permit = connection.requests.acquire(CALL_BYTES).map_err(Status::from)?;
     let language = headers::language(all.language);
-    connection.backend.note_namespace(all.namespace);
+    check_namespace(&connection.backend, all.namespace)?;
     let visit = Visit::of(connection, id, language, ticket.as_ref().map(|ticket| &ticket.caller))?;
     let timeout_ms = headers::timeout_ms(all.timeout);
     let deadline = timeout_ms.map(|ms| node.now().plus(i64::try_from(ms).unwrap_or(i64::MAX)));
     let client = Arc::clone(&visit.0);
     let is_gzip = all.encoding == headers::GZIP;
     Ok(Call { connection: Arc::clone(connection), client, ticket, meter, deadline, permit, is_gzip, _visit: visit })
+}
+
+fn check_namespace(backend: &Backend, namespace: &str) -> Result<(), Status> {
+    backend.check_namespace(namespace).map_err(|foreign| Status::refusal(code::FORBIDDEN, foreign.to_string()))
 }
 
 fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Meter>, Status> {

@@ -20,9 +20,7 @@ use crate::ops::{groups, pop};
 use crate::proto::body::{ConsumeType, ConsumerData, HeartbeatData, ProducerData, to_vec};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::grpc::kinds::client_type;
-use crate::proto::grpc::{
-    HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse, code, inbound,
-};
+use crate::proto::grpc::{HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse, code};
 use crate::proto::message::names;
 use crate::proto::remoting::requests::{IS_GRPC, LEASE_HOLDER, UnregisterClient};
 use crate::proto::remoting::{Command, request, version};
@@ -140,7 +138,7 @@ pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Resu
             | client_type::SIMPLE_CONSUMER
             | client_type::LITE_PUSH_CONSUMER
             | client_type::LITE_SIMPLE_CONSUMER,
-        ) => (Arc::new(consumer(&call, request.client_type, inbound::group(&request.group)?, Vec::new())), Some(0)),
+        ) => (Arc::new(consumer(&call, request.client_type, call.group(&request.group)?, Vec::new())), Some(0)),
         (None, _) => return Err(unrecognized()),
     };
     join(&mut call, Arc::clone(&data), bytes).await?;

@@ -13,7 +13,7 @@ use crate::access::{Actions, Need};
 use crate::proto::grpc::kinds::{address_scheme, message_type, permission};
 use crate::proto::grpc::{
     Address, Assignment, Broker, Endpoints, MessageQueue, QueryAssignmentRequest, QueryAssignmentResponse,
-    QueryRouteRequest, QueryRouteResponse, Resource, Status, code, inbound,
+    QueryRouteRequest, QueryRouteResponse, Resource, Status, code,
 };
 
 /// The maximum size of a request's endpoints, which the response repeats for each queue.
@@ -60,15 +60,6 @@ fn queue(topic: &Option<Resource>, id: i32, permission: i32, broker: &Broker) ->
     }
 }
 
-fn check_namespace(call: &Call, topic: &Option<Resource>) -> Result<(), Status> {
-    call.note_namespace(topic);
-    if topic.as_ref().is_some_and(|topic| topic.resource_namespace.len() > 255) {
-        Err(Status::refusal(code::ILLEGAL_TOPIC, "a namespace has at most 255 bytes"))
-    } else {
-        Ok(())
-    }
-}
-
 fn permission_of(is_readable: bool, is_writable: bool) -> i32 {
     match (is_readable, is_writable) {
         (true, true) => permission::READ_WRITE,
@@ -80,8 +71,7 @@ fn permission_of(is_readable: bool, is_writable: bool) -> i32 {
 
 /// QueryRoute: returns one entry for each queue and broker id.
 pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> Result<QueryRouteResponse, Status> {
-    let topic = inbound::topic(&request.topic)?;
-    check_namespace(&call, &request.topic)?;
+    let topic = call.topic(&request.topic)?;
     call.require([Need::topic(topic, Actions::PUB | Actions::SUB | Actions::GET)])?;
     let endpoints = Some(endpoints(&call, request.endpoints)?);
     let route = places::route(call.backend(), topic).await?;
@@ -117,9 +107,8 @@ pub(super) async fn query_assignment(
     mut call: Call,
     request: QueryAssignmentRequest,
 ) -> Result<QueryAssignmentResponse, Status> {
-    let topic = inbound::topic(&request.topic)?;
-    let group = inbound::group(&request.group)?;
-    check_namespace(&call, &request.topic)?;
+    let topic = call.topic(&request.topic)?;
+    let group = call.group(&request.group)?;
     call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
     let endpoints = Some(endpoints(&call, request.endpoints)?);
     let call = &call;

@@ -142,12 +142,12 @@ pub(super) fn body_bytes_max(node: &Node) -> usize {
 pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<SendMessageResponse, Status> {
     let corrupted =
         || Status::refusal(code::MESSAGE_CORRUPTED, "a send needs at least one message, and all of one topic");
-    let topic = inbound::topic(&request.messages.first().ok_or_else(corrupted)?.topic)?;
+    let topic = call.topic(&request.messages.first().ok_or_else(corrupted)?.topic)?;
     if request.messages.iter().any(|message| Resource::name_of(&message.topic) != topic) {
         return Err(corrupted());
     }
     call.require([Need::topic(topic, Actions::PUB)])?;
-    call.note_namespace(&request.messages[0].topic);
+    call.check_namespaces(request.messages[1..].iter().flat_map(|message| &message.topic))?;
     let messages = check(&mut call, topic, &request)?;
 
     let is_ordered = messages.iter().any(|message| message.group_hash.is_some());

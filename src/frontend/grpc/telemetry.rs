@@ -163,6 +163,7 @@ async fn complete(call: &mut Call, mut settings: Settings) -> Result<Vec<u8>, St
 }
 
 async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> Result<RetryPolicy, Status> {
+    call.check_namespaces(&publishing.topics)?;
     let topics: Result<Vec<_>, _> = publishing.topics.iter().map(|topic| inbound::topic_name(&topic.name)).collect();
     members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
     publishing.max_body_size = send::body_bytes_max(call.node()) as i32;
@@ -181,10 +182,10 @@ async fn consumer(
     subscription: &mut Subscription,
     kept: usize,
 ) -> Result<(RetryPolicy, Option<usize>), Status> {
-    let group = inbound::group(&subscription.group)?;
+    let group = call.group(&subscription.group)?;
     let mut all = Vec::new();
     for entry in &subscription.subscriptions {
-        let topic = inbound::topic(&entry.topic)?;
+        let topic = call.topic(&entry.topic)?;
         let (kind, expression) = inbound::expression(&entry.expression)?;
         let data = SubscriptionData::new(topic, kind, expression, call.node().wall().0)
             .map_err(|error| Status::refusal(code::ILLEGAL_FILTER_EXPRESSION, error.to_string()))?;

@@ -12,7 +12,7 @@ use crate::ops::transactions::{self, End};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::kinds::{message_type, resolution, transaction_source};
 use crate::proto::grpc::{
-    EndTransactionRequest, RecallMessageRequest, RecallMessageResponse, Status, StatusResponse, code, inbound,
+    EndTransactionRequest, RecallMessageRequest, RecallMessageResponse, Status, StatusResponse, code,
 };
 use crate::proto::message::{RecallHandle, sys_flag};
 use crate::proto::remoting::requests::{self, EndTransaction, RecallMessage};
@@ -23,7 +23,7 @@ const HANDLE_BYTES_MAX: usize = 2048;
 
 /// EndTransaction. It responds once the decision is as durable as a send.
 pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Result<StatusResponse, Status> {
-    let topic = inbound::topic(&request.topic)?;
+    let topic = call.topic(&request.topic)?;
     let text = &request.transaction_id;
     let handle = if text.len() <= HANDLE_BYTES_MAX { TransactionHandle::parse(text) } else { None };
     let TransactionHandle { broker_name, queue_offset, position, id } = handle.ok_or_else(|| {
@@ -71,7 +71,7 @@ pub(super) async fn end(mut call: Call, request: EndTransactionRequest) -> Resul
 }
 
 pub(super) async fn recall(mut call: Call, request: RecallMessageRequest) -> Result<RecallMessageResponse, Status> {
-    let topic = inbound::topic(&request.topic)?;
+    let topic = call.topic(&request.topic)?;
     let handle = request.recall_handle.as_str();
     call.require([Need::topic(topic, Actions::PUB)])?;
     let route = places::route(call.backend(), topic).await?;

@@ -81,7 +81,6 @@ pub struct BrokerConnection {
     stop_notice: StopNotice,
     callers: Callers,
     paced: Paced,
-    has_named_namespace: bool,
     /// Whether the connection comes from a relay that responds to probes itself.
     pub(super) takes_probes: bool,
     /// Whether another member of the replica group relays the connection.
@@ -410,9 +409,12 @@ impl BrokerService {
         admitted: Option<Admitted<'_>>,
         output: &mut Output,
     ) -> Result<(), String> {
-        if let Some(namespace) = head.ext.get("ns").filter(|it| !connection.has_named_namespace && !it.is_empty()) {
-            connection.has_named_namespace = true;
-            self.backend.note_namespace(&namespace.str());
+        if let Some(namespace) = head.ext.get("ns")
+            && let Err(foreign) = self.backend.check_namespace(&namespace.str())
+        {
+            let refusal = Response::error(response::NO_PERMISSION, foreign.to_string());
+            send::refuse(&self.backend.node, head, frame, &refusal, output);
+            return Ok(());
         }
         let reply = ReplyTo::new(head, frame);
         if is_poll(head.code)
@@ -541,7 +543,6 @@ impl Service for BrokerService {
         BrokerConnection {
             callers: callers_of(&handle),
             paced: Paced::default(),
-            has_named_namespace: false,
             takes_probes: false,
             is_relayed: false,
             has_sent_back: false,

@@ -18,7 +18,8 @@ use crate::broker::neighbours::key_lists::lacks_list;
 use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
 use crate::config::broker::Update;
-use crate::config::{promises, retirement};
+use crate::config::promises::Values;
+use crate::config::shared;
 use crate::env::{Canary, Env, pause_point, spawn};
 use crate::maps::CollectMap;
 use crate::ops::group_start::Starts;
@@ -264,21 +265,25 @@ pub(crate) async fn set_readable(
     Ok(is_readable)
 }
 
-/// With automatic failover, shares changed settings with the replica group. A master saves the settings that give
-/// guarantees to clients, such as the retention, for the whole group. It then waits until the in-sync set has saved
-/// them (INV-FO-8). It also waits after a change of `brokerPermission` or `unfinishedRetirement`, which close the group
-/// to producers or open it again.
-pub(crate) async fn share_settings(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+/// With automatic failover, a master saves changed settings for its whole replica group, and waits until the in-sync
+/// set has saved them too (INV-FO-8). `before` has the values from before the `update`, which can change further keys.
+pub(crate) async fn share_settings(
+    node: &Node,
+    replication: &Replication,
+    before: &Values,
+    update: &Update,
+) -> Result<(), BrokerError> {
     let Some(failover) = &node.failover else { return Ok(()) };
     // Test the broker id, not the role. A master that has just lost its role still has id 0, so it goes on to wait for
     // the in-sync set, and the request fails as it should.
     let has_led = node.role.broker_id() == MASTER_ID;
     let changed_keys = Vec::from_iter(update.changes.iter().map(|(key, _)| key.clone()));
     let saved = failover.group_settings.change(|values| {
-        for (key, value) in &node.settings().stored_promises {
+        for (key, value) in &node.settings().stored_shared {
+            let is_changed = changed_keys.contains(key) || before.get(key) != Some(value);
             // A slave never adds a key to the settings shared by the replica group. It does update the keys that it
             // already has, because a master of an older release sends no shared settings.
-            if changed_keys.contains(key) && (has_led || values.contains_key(key)) {
+            if is_changed && (has_led || values.contains_key(key)) {
                 values.insert(key.clone(), value.clone());
             }
         }
@@ -287,9 +292,7 @@ pub(crate) async fn share_settings(node: &Node, replication: &Replication, updat
         .await
         .map_err(|error| BrokerError::NotApplied { what: format!("only this member has the change: {error:#}") })?;
 
-    let is_copied = changed_keys
-        .iter()
-        .any(|key| key == "brokerPermission" || key == retirement::KEY || promises::is_promised(key));
+    let is_copied = changed_keys.iter().any(|key| shared::is_shared(key));
     if !has_led || !is_copied || node.member().is_none() || node.env.canary(Canary::TablesNotAwaited) {
         return Ok(());
     }

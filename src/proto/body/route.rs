@@ -48,6 +48,11 @@ pub(crate) const NAMESERVER_ID: &str = "nameServerId";
 /// A field of the responses to GET_NAMESRV_CONFIG and GET_BROKER_CONFIG: the values in effect of the keys whose saved value
 /// waits for a restart, `key=value` a line.
 pub(crate) const SETTINGS_IN_EFFECT: &str = "inEffect";
+/// A field of the same responses: the keys whose change would be undone, `key=source` a line.
+pub(crate) const PINNED_SETTINGS: &str = "pinned";
+/// A field of the response to GET_BROKER_CONFIG, from a member of a replica group with failover: it copies all shared
+/// settings. An older release copies only the promised ones.
+pub(crate) const SHARES_SETTINGS: &str = "sharesSettings";
 
 /// A field of the response to GET_BROKER_CONFIG, from a member with a service address: its replica group's id.
 pub(crate) const REPLICA_GROUP_ID: &str = "replicaGroupId";

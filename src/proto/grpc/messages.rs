@@ -17,7 +17,7 @@ messages! {
         1 code: i32 = (int32),
         2 message: String = (string),
     }
-    /// A topic or a group. The namespace has no effect.
+    /// A topic or a group. A namespace does not change which one is meant.
     Resource {
         1 resource_namespace: String = (string),
         2 name: String = (string),

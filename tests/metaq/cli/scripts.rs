@@ -119,23 +119,26 @@ async fn the_delivery_time_of_ons_client_counts() {
     assert_eq!(server.rows("message waiting T", "{keys}"), "later");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_gets_a_warning_and_the_machines_own_name_may_scrape() {
+#[test]
+fn the_machines_own_name_may_scrape() {
     let server = Server::with_http(&[]);
-    server.client().await.get(heartbeat("a", "g", "T", ("*", 1)).with("nsd", "true").with("ns", "team")).await;
-    server.process.wait_for("namespace has no effect");
     let host = format!("Host: {}", metaq::env::real::env().net.own_name());
     assert_eq!(server.http().ask("GET /metrics", &[&host], "").status, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_namespace_in_a_send_or_a_pull_gets_a_warning() {
-    let server = Server::start();
-    server.client().await.get(send_command("T", "x", &[]).with("ns", "team-a")).await;
-    server.client().await.ask(pull_command("g", "T", 0, Duration::ZERO).with("ns", "team-b")).await;
-    let log = server.end(libc::SIGTERM);
-    let warnings: Vec<_> = log.lines_with("namespace has no effect").collect();
-    assert!(matches!(warnings[..], [a, b] if a.contains("team-a") && b.contains("team-b")), "{log:?}");
+async fn no_request_is_served_in_a_namespace_that_is_not_the_clusters_own() {
+    let server = Server::with(&["--set", "ownNamespaces=production"]);
+    let client = server.client().await;
+    let requests =
+        [send_command("T", "x", &[]), heartbeat("a", "g", "T", ("*", 1)), pull_command("g", "T", 0, Duration::ZERO)];
+    for request in requests {
+        let refused = client.ask(request.clone().with("nsd", "true").with("ns", "staging")).await;
+        let remark = refused.remark.unwrap_or_default();
+        assert!(refused.code == 16 && remark.contains("`staging`") && remark.contains("ownNamespaces"), "{remark}");
+        client.get(request.with("nsd", "true").with("ns", "production")).await;
+    }
+    assert_eq!(server.done("tail T --from begin --format {body}"), "x\n");
 }
 
 #[test]

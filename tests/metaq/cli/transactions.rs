@@ -50,7 +50,8 @@ async fn a_transaction_that_was_given_up_can_still_be_committed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_half_message_of_a_deleted_topic_stays_out_of_a_new_one() {
-    let server = Server::with(&["--set", "transactionTimeOut=600000", "--set", "transactionCheckInterval=100"]);
+    let server = Server::with(&["--set", "transactionCheckInterval=100"]);
+    server.done("cluster config set all transactionTimeOut=600000");
     server.done("topic create Orders");
     let client = Client::new(&real::env(), server.nameserver()).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();

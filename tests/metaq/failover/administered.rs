@@ -23,7 +23,6 @@ fn users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     let created = trio.run(&["user", "create", "alice"]);
     assert!(created.code == Some(0) && !created.err.contains("warning"), "{created:?}");
     trio.done(&["acl", "grant", "alice", "Pub", "Topic:Orders"]);
-    // Unlike `broker drain`, this goes to the master alone.
     trio.done(&["cluster", "config", "set", NAME, "brokerPermission=4"]);
     trio.done(&["broker", "promote", NAME, "--yes"]);
     trio.whole();
@@ -33,9 +32,9 @@ fn users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     trio.until(&["cluster", "health"], |ran| ran.code == Some(1) && says_drained(&ran.out));
     trio.done(&["broker", "undrain", NAME]);
 
+    trio.done(&["cluster", "config", "set", &trio.nodes[(trio.master() + 1) % 3].broker, "traceOn=false"]);
+    warns(&trio, &["traceOn (`true`, `false`)"]);
     trio.done(&["cluster", "config", "set", NAME, "traceOn=false"]);
-    warns(&trio, &["traceOn (`false`, `true`)"; 2]);
-    trio.done(&["cluster", "config", "set", NAME, "--slaves", "traceOn=false"]);
     warns(&trio, &[]);
 
     let absent = (trio.master() + 1) % 3;

@@ -258,18 +258,23 @@ fn health_begins_with_the_host_that_is_down() {
 
 #[test]
 fn a_master_of_another_cluster_takes_no_route() {
-    let [own, foreign] = [(); 2].map(|()| {
+    let [(own, own_broker), (foreign, foreign_broker)] = [(); 2].map(|()| {
         let address = free_address();
-        let server = Server::with(&["--nameserver", &address, "--peers", &address, "--set", ONE_COPY]);
+        let server = Server::start_nameserver(&["--listen", &address, "--peers", &address]);
+        let flags = ["--failover", "--set", "brokerName=broker-a", "--set", ONE_COPY];
+        let mut broker = serve::broker(&server.directory().join("store"), &flags);
+        // Unlike `-n`, this variable lets a request change the NameServers.
+        broker.env("NAMESRV_ADDR", &address);
+        let broker = Server::spawn(broker);
         server.until("broker promote broker-a --force --yes", |ran| ran.code == Some(0));
         server.until("send T x", |ran| ran.code == Some(0));
-        server
+        (server, broker)
     });
     let both = format!("{};{}", foreign.nameserver(), own.nameserver());
     foreign.done(&["cluster", "config", "set", "broker-a", &format!("namesrvAddr={both}")]);
     foreign.done("topic create Later");
-    foreign.process.wait_for("belongs to another cluster");
-    assert_eq!(own.rows("cluster list", "{address}"), own.broker().to_string());
+    foreign_broker.process.wait_for("belongs to another cluster");
+    assert_eq!(own.rows("cluster list", "{address}"), own_broker.broker().to_string());
     Tools::new(both).exits("topic create Mixed", 2, "clusters");
 }
 

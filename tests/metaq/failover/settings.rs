@@ -1,4 +1,4 @@
-//! Promised settings belong to the replica group, and `cluster config set` works with a host down.
+//! Changed settings belong to the replica group, and `cluster config set` works with a host down.
 
 use crate::support::eventually_blocking;
 use crate::support::trio::{NAME, Trio, overview};
@@ -35,6 +35,35 @@ fn a_longer_retention_reaches_a_lost_host_and_outlasts_a_restart_of_all() {
     trio.start_all();
     trio.whole();
     (0..3).for_each(|node| await_retention(&trio, node, "720"));
+}
+
+#[test]
+fn a_change_holds_at_every_member_whatever_its_flags_say() {
+    let mut trio = Trio::start(&["cleanFileForciblyEnable=true"]);
+    let away = (trio.master() + 1) % 3;
+    let slave = trio.nodes[(away + 1) % 3].broker.clone();
+    let refuses = |trio: &Trio, server: &str, setting: &str, why: &str| {
+        trio.until(&["cluster", "config", "set", server, setting], |ran| ran.code == Some(1) && ran.says(why));
+    };
+    refuses(&trio, &slave, "cleanFileForciblyEnable=false", "set by the server's command line");
+    refuses(&trio, &slave, "brokerPermission=4", "set by the master");
+    refuses(&trio, NAME, "listenPort=4000", "set by --broker");
+
+    trio.kill(away);
+    let change = ["cluster", "config", "set", NAME, "cleanFileForciblyEnable=false", "brokerPermission=2"];
+    trio.until(&change, |ran| ran.code == Some(0));
+    refuses(&trio, &slave, "cleanFileForciblyEnable=true", "set by the replica group");
+    trio.start_node(away);
+    trio.whole();
+    promote(&trio, away);
+    (0..3).for_each(|node| trio.kill(node));
+    trio.start_all();
+    trio.whole();
+    for node in &trio.nodes {
+        let show = ["cluster", "config", &node.broker, "--format", "{key}={value}"];
+        let shown = trio.until(&show, |ran| ran.code == Some(0)).out;
+        assert!(change[4..].iter().all(|pair| shown.lines().any(|line| line == *pair)), "{shown}");
+    }
 }
 
 #[test]

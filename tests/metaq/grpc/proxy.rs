@@ -172,15 +172,25 @@ async fn a_call_in_gzip_is_unpacked_within_the_limit() {
 }
 
 #[tokio::test]
-async fn the_log_says_once_that_a_namespace_has_no_effect() {
+async fn a_namespace_is_refused_unless_it_is_the_clusters_own() {
     let server = Server::with(&["--grpc", ANY]);
+    server.done(&format!("topic create {TOPIC}"));
+    server.done("cluster config set broker-a ownNamespaces=cloud;production");
     let address = server.process.announced("grpc ");
     let grpc = Channel::connect(&metaq::env::real::env(), &address, "c1").await.unwrap();
-    for namespace in ["live", "", "live"] {
-        let topic = Some(Resource { resource_namespace: namespace.into(), name: TOPIC.into() });
-        grpc.call(&QueryRouteRequest { topic, endpoints: None }, LIMIT).await.unwrap();
+    let named =
+        |namespace: &str, name: &str| Some(Resource { resource_namespace: namespace.into(), name: name.into() });
+    for (namespace, expected) in [("staging", code::FORBIDDEN), ("", code::OK), ("production", code::OK)] {
+        let route = QueryRouteRequest { topic: named(namespace, TOPIC), endpoints: None };
+        let assignment =
+            QueryAssignmentRequest { topic: named("", TOPIC), group: named(namespace, "g"), endpoints: None };
+        let of_route = grpc.call(&route, LIMIT).await.unwrap().status.unwrap();
+        let of_assignment = grpc.call(&assignment, LIMIT).await.unwrap().status.unwrap();
+        for status in [of_route, of_assignment] {
+            assert_eq!(status.code, expected, "{namespace}: {status:?}");
+            assert_eq!(status.message.contains("ownNamespaces"), expected != code::OK, "{status:?}");
+        }
     }
     let log = server.end(libc::SIGTERM);
-    let warnings: Vec<_> = log.lines_with("namespace has no effect").collect();
-    assert!(matches!(warnings[..], [line] if line.contains("live") && line.contains("NAMESPACE%topic")), "{log:?}");
+    assert_eq!(log.lines_with("the namespace `staging` is refused").count(), 1, "{log:?}");
 }

@@ -2,6 +2,7 @@
 
 mod durable;
 mod files;
+mod holding;
 mod in_effect;
 mod keys;
 mod places;

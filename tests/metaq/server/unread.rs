@@ -186,8 +186,9 @@ async fn dead_letters_that_fill_the_log_are_held_and_named_and_not_rewritten() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_given_up_transaction_outlives_its_segment_on_a_full_disk_and_can_be_committed() {
-    let settings = "transactionCheckMax=0\ntransactionTimeOut=0\ntransactionCheckInterval=100\n";
+    let settings = "transactionCheckMax=0\ntransactionCheckInterval=100\n";
     let scene = Scene::with(settings, &[&OWED[..], &["group pause g", "topic create Paid -q 1"]].concat()).await;
+    scene.done("cluster config set broker-a transactionTimeOut=0").await;
     scene.client().await.send("Paid", "undecided", &HALF).await;
     eventually(async || scene.done("txn list").await.contains("given up")).await;
     let scene = scene.aged().await;

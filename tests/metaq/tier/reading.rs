@@ -11,7 +11,7 @@ use crate::cli::missed::seek;
 use crate::grpc::receiving;
 use crate::support::{
     Client, LIMIT, bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking,
-    free_port, messages, next_offset, query_by_key, update_settings,
+    free_port, messages, next_offset, put, query_by_key, update_settings,
 };
 
 fn of_queue(code: i32, topic: &str) -> Command {
@@ -115,7 +115,8 @@ async fn a_group_keeps_its_offsets_and_its_retries_in_queues_that_are_only_in_th
 #[tokio::test]
 async fn each_topic_expires_by_its_own_retention() {
     let site = Site::with_folder();
-    let settings = ["tieredStoreFileReservedTime=1", "tieredBackupHours=0"];
+    put(site.path("data"), "config/broker.properties", "tieredStoreFileReservedTime=1");
+    let settings = ["tieredBackupHours=0"];
     let server = site.start(&settings);
     let client = server.client().await;
     client.get(create_topic("Orders", 1, "+reserve.time=8760")).await;

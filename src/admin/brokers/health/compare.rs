@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::phrases::listed;
 use crate::admin::text::{Value, sentence};
 use crate::config::broker::budgets;
+use crate::config::shared::is_address_or_path;
 use crate::maps::CollectMap;
 use crate::proto::body::access::{AclInfo, UserInfo};
 use crate::proto::body::permission::WRITE;
@@ -15,9 +16,7 @@ use crate::proto::message::system::is_system_group;
 /// The most differences that one row names.
 const NAMED_MAX: usize = 5;
 
-/// A setting whose key contains one of these holds an address or a path, which differs between brokers.
-const ADDRESS_OR_PATH_WORDS: [&str; 8] = ["Addr", "Dir", "Host", "IP", "Path", "Port", "aclFile", ".file"];
-/// The other keys in which members differ on purpose: identity, machine size, and secrets.
+/// The keys besides addresses and paths in which members may differ on purpose: identity, machine size, and secrets.
 const OWN_KEYS: [&str; 13] = [
     "asyncLearner",
     "brokerId",
@@ -40,7 +39,7 @@ pub type Settings = BTreeMap<String, String>;
 /// Whether the members of a group should agree on this key.
 pub fn is_group_key(key: &str) -> bool {
     let is_own = OWN_KEYS.contains(&key) || budgets::KEYS.contains(&key);
-    key == "serviceAddress" || !is_own && ADDRESS_OR_PATH_WORDS.iter().all(|word| !key.contains(word))
+    key == "serviceAddress" || !is_own && !is_address_or_path(key)
 }
 
 /// Lists the shared keys whose values differ. A key that only one side has is skipped, since the other's release lacks

@@ -17,6 +17,8 @@ pub(super) enum Chosen {
     AsMaster,
     /// The server is one of the slaves, or one of several NameServers.
     AmongOthers,
+    /// The server is a slave that copies the whole change from its master, also if it is down now.
+    AsCopier,
 }
 
 /// Sends `request` to the target, and updates the target's address after an election. `None` if the target was skipped.
@@ -37,6 +39,10 @@ pub(super) async fn ask<T>(
         Ok(answer) => return Ok(Some(answer)),
         Err(error) => error,
     };
+    if chosen == Chosen::AsCopier && failure::kind(&error) == Kind::Unreachable {
+        note!(cluster, "{} at {} is down, and copies the change when it returns", target.name, target.address);
+        return Ok(None);
+    }
     if chosen == Chosen::AmongOthers && failure::kind(&error) == Kind::Unreachable {
         let server = format!("{} at {}", target.name, target.address);
         note!(cluster, "warning: passed over {server}: {}; repeat the command when it is back", story(&error));

@@ -1,42 +1,38 @@
 //! Changes settings of running servers.
 
-use std::collections::BTreeMap;
-
 use anyhow::Result;
 use clap::Args;
 use futures::future::{join_all, try_join_all};
 
 use super::reach::{self, Chosen};
+use super::selection::{self, Selection, Server, Settings};
 use super::stops::{may_stop_sends, why_sends_stop};
 use super::{OWN_BROKER_KEY, OWN_NAME_SERVER_KEY};
-use crate::admin::brokers::target::{self, Target};
+use crate::admin::brokers::target::Target;
 use crate::admin::brokers::tier_orders::on_default_shortened;
 use crate::admin::{Cluster, Failure, note, record};
 use crate::config::broker::BrokerSettings;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
-use crate::config::{promises, properties};
-use crate::maps::CollectMap;
+use crate::config::{properties, shared};
 use crate::proto::error_texts;
 use crate::proto::remoting::{Reason, request};
 
 #[derive(Debug, Args)]
 pub struct SetArgs {
-    /// A broker name (its master), the address of a master, slave or NameServer, `all` (every master) or `nameserver` (every
-    /// NameServer)
+    /// A broker name, the address of a master, slave or NameServer, `all` (every broker name) or `nameserver` (every
+    /// NameServer). A change at a master reaches its whole replica group, except for addresses, paths and roles
     broker: String,
     /// Keys of broker.conf or namesrv.conf with their new values
     #[arg(value_name = "KEY=VALUE", required = true)]
     settings: Vec<String>,
-    /// Also change the registered slaves of each master. With failover, they copy settings such as fileReservedTime anyway
+    /// Change addresses and roles at the registered slaves too
     #[arg(long)]
     slaves: bool,
     /// Make the change even if a master would take no send afterwards
     #[arg(long)]
     force: bool,
 }
-
-type Settings = BTreeMap<String, String>;
 
 record! {
     ChangedSetting, "";
@@ -50,61 +46,64 @@ record! {
     effect: &'static str, "EFFECT";
 }
 
-/// A target server, with its settings before the change.
-struct Server {
-    target: Target,
-    chosen: Chosen,
-    before: Settings,
-}
-
 pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>> {
     let changes = changes(&args.settings)?;
-    let servers = servers(&cluster, &args).await?;
-    // Servers ignore unknown keys, so catch a typo here, before any server has changed.
+    let Selection { servers, mut left_out } = selection::select(&cluster, &args.broker, args.slaves, &changes).await?;
+    // Servers ignore unknown keys, and one may refuse what another accepts. So check all before any has changed.
     for server in &servers {
-        for key in changes.keys() {
-            check_known(&server.target, &server.before, key)?;
-        }
+        check_keys(server, &changes)?;
     }
     // Change the masters first. If the command is interrupted, `cluster health` then finds a slave that differs from
     // its master.
-    let (masters, others): (Vec<_>, Vec<_>) = servers.into_iter().partition(|server| server.target.id == Some(0));
+    let to_change = servers.into_iter().filter(|server| !server.changes.is_empty());
+    let (masters, others): (Vec<_>, Vec<_>) = to_change.partition(|server| server.target.id == Some(0));
     if !args.force {
         try_join_all(masters.iter().map(|master| check_sends_go_on(&cluster, master, &changes))).await?;
     }
     let mut rows = Vec::new();
-    for servers in [masters, others] {
-        for changed in join_all(servers.into_iter().map(|server| change(&cluster, server, &changes))).await {
-            rows.extend(changed?);
+    for mut servers in [masters, others] {
+        let outcomes = join_all(servers.iter_mut().map(|server| change(&cluster, server))).await;
+        for (server, changed) in servers.iter().zip(outcomes) {
+            let changed = changed?;
+            if changed.is_empty() && server.is_needed() {
+                left_out.insert(server.target.name.clone());
+            }
+            rows.extend(changed);
         }
     }
     if rows.is_empty() {
         return Err(Failure::unreachable("no server has confirmed the change").into());
     }
+    if !left_out.is_empty() {
+        let what = format!("a slave of {} is down, and lacks the change", Vec::from_iter(left_out).join(", "));
+        return Err(Failure::unreachable(what).hint("repeat the command when it is back").into());
+    }
     rows.sort_by(|one, other| one.server.cmp(&other.server));
     Ok(rows)
 }
 
-/// The servers that the arguments select, without those that are skipped.
-async fn servers(cluster: &Cluster, args: &SetArgs) -> Result<Vec<Server>> {
-    let mut targets = target::nameservers(cluster, &args.broker).await?;
-    if targets.is_empty() {
-        targets = target::brokers(cluster, &args.broker, args.slaves).await?;
+/// Refuses a change that the server does not know, would refuse, or would not keep. `all` includes the changes that it
+/// copies from its master.
+fn check_keys(Server { target, before, pins, changes, .. }: &Server, all: &Settings) -> Result<(), Failure> {
+    for key in changes.keys() {
+        check_known(target, before, key)?;
     }
-    let are_several = targets.len() > 1;
-    let read = async |mut target: Target| -> Result<Option<Server>> {
-        let is_master = target.id == Some(0);
-        let chosen = if is_master && (args.broker == target.name || args.broker == target::ALL) {
-            Chosen::AsMaster
-        } else if !is_master && are_several {
-            Chosen::AmongOthers
-        } else {
-            Chosen::Itself
-        };
-        let text = reach::ask(cluster, &mut target, chosen, async |at: &Target| at.settings(cluster).await).await?;
-        Ok(text.map(|text| Server { target, chosen, before: properties::parse(&text).collect_map() }))
-    };
-    join_all(targets.into_iter().map(&read)).await.into_iter().filter_map(Result::transpose).collect()
+    let is_listed =
+        |key: &String| before.get("configBlackList").is_some_and(|list| list.split(';').any(|it| it.trim() == key));
+    if all.keys().any(|key| is_listed(key) && (changes.contains_key(key) || shared::is_shared(key))) {
+        return Err(protected(target));
+    }
+    pins.check(before, changes).map_err(|pinned| {
+        Failure::refused(format!("{} at {}: {pinned}", target.name, target.address)).hint("nothing was changed")
+    })
+}
+
+fn protected(target: &Target) -> Failure {
+    let what = format!(
+        "{} refused: a request cannot change paths, security settings or keys in configBlackList",
+        target.address
+    );
+    Failure::refused(what).hint("change the key in the settings file and restart the server")
 }
 
 async fn check_sends_go_on(cluster: &Cluster, master: &Server, changes: &Settings) -> Result<(), Failure> {
@@ -121,23 +120,24 @@ async fn check_sends_go_on(cluster: &Cluster, master: &Server, changes: &Setting
 }
 
 /// Changes one server, and reports that at once, because another server may still fail.
-async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result<Vec<ChangedSetting>> {
-    let Server { mut target, chosen, before } = server;
+async fn change(cluster: &Cluster, server: &mut Server) -> Result<Vec<ChangedSetting>> {
+    let Server { target, before, changes, .. } = server;
+    let chosen = server.chosen;
     let request = async |at: &Target| send(cluster, at, chosen, changes).await;
-    let Some(remark) = reach::ask(cluster, &mut target, chosen, request).await? else { return Ok(Vec::new()) };
-    let effects: Vec<&str> = changes.keys().map(|key| effect(&target, &before, key, &remark)).collect();
-    note_effects(cluster, &target, changes, &effects);
+    let Some(remark) = reach::ask(cluster, target, chosen, request).await? else { return Ok(Vec::new()) };
+    let effects: Vec<&str> = changes.keys().map(|key| effect(target, before, key, &remark)).collect();
+    note_effects(cluster, target, changes, &effects);
 
     let hours = |settings: &Settings| settings.get("tieredStoreFileReservedTime")?.parse::<i64>().ok();
-    if let Some(hours) = hours(changes).filter(|new| hours(&before) > Some(*new) && target.id == Some(0)) {
-        on_default_shortened(cluster, &target, hours).await;
+    if let Some(hours) = hours(changes).filter(|new| hours(before) > Some(*new) && target.id == Some(0)) {
+        on_default_shortened(cluster, target, hours).await;
     }
     if let Some(address) = error_texts::new_address(&remark) {
         note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
     }
     let has_failover = before.get("enableFailover").is_some_and(|value| value == "true");
     let is_lone_slave = has_failover && chosen == Chosen::Itself && target.id != Some(0);
-    for key in changes.keys().filter(|key| is_lone_slave && promises::is_promised(key)) {
+    for key in changes.keys().filter(|key| is_lone_slave && shared::is_kept_by_group(key)) {
         note!(
             cluster,
             "warning: only this slave has the new {key}, and a value that was set for its group replaces it"
@@ -145,7 +145,7 @@ async fn change(cluster: &Cluster, server: Server, changes: &Settings) -> Result
     }
 
     for (key, effect) in changes.keys().zip(&effects) {
-        if has_failover && target.id == Some(0) && *effect == "restart" && promises::is_promised(key) {
+        if has_failover && target.id == Some(0) && *effect == "restart" && shared::is_kept_by_group(key) {
             note!(cluster, "the slaves of {} copy {key}; restart them too", target.name);
         }
     }
@@ -200,19 +200,14 @@ async fn send(cluster: &Cluster, target: &Target, chosen: Chosen, changes: &Sett
     for (key, value) in changes {
         properties::write(&mut text, key, value);
     }
-    let answer = if chosen == Chosen::AsMaster {
+    let is_for_group = target.id == Some(0) && changes.keys().any(|key| shared::is_shared(key));
+    let answer = if chosen == Chosen::AsMaster || is_for_group {
         cluster.admin.configure_master(&target.address, text).await
     } else {
         cluster.admin.change_with(&target.address, code, text.into_bytes()).await
     };
     match answer {
-        Err(error) if error.reason() == Some(Reason::ProtectedSetting) => {
-            let what = format!(
-                "{} refused: a request cannot change paths, security settings or keys in configBlackList",
-                target.address
-            );
-            Err(Failure::refused(what).hint("change the key in the settings file and restart the server").into())
-        }
+        Err(error) if error.reason() == Some(Reason::ProtectedSetting) => Err(protected(target).into()),
         answer => Ok(answer?),
     }
 }

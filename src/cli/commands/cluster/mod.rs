@@ -104,7 +104,7 @@ enum ConfigCommand {
     /// Each server saves all the changes or none.
     ///
     ///   metaq cluster config set broker-a fileReservedTime=48
-    ///   metaq cluster config set all --slaves slaveReadEnable=true
+    ///   metaq cluster config set all slaveReadEnable=true
     ///   metaq cluster config set nameserver orderMessageEnable=true
     #[command(verbatim_doc_comment)]
     Set(List<SetArgs>),

@@ -247,7 +247,7 @@ fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
     }
     layers.extend(environment::of_broker()?);
     layers.extend(Layers::sets(&args.set)?);
-    layers.apply(|key, value| settings.set(key, value))?;
+    layers.apply(&mut settings, BrokerSettings::set)?;
     if let Some(directory) = &args.directory {
         settings.config.store_path_root_dir =
             directory.to_str().context("the directory's name is not UTF-8")?.to_owned();

@@ -2,8 +2,9 @@
 
 use anyhow::{Result, bail};
 
+use crate::cli::support::environment;
 use crate::cli::support::layers::Layers;
-use crate::config::broker::{BrokerSettings, Conflict};
+use crate::config::broker::{BrokerRole, BrokerSettings, Conflict};
 
 /// Applies `layers` to `settings`. Earlier releases saved some values with which a broker cannot start. Their stores
 /// must still open, so such a value is skipped with a warning.
@@ -18,7 +19,11 @@ pub(super) fn apply(mut layers: Layers, settings: &mut BrokerSettings) -> Result
     super::implied::rights(&mut layers);
     super::implied::tls_mode(&mut layers);
     let is_told_open = layers.says_open();
-    layers.apply(|key, value| settings.set(key, value))?;
+    let pins = layers.pins();
+    layers.apply(settings, BrokerSettings::set)?;
+    environment::check_missing_prefixes(settings)?;
+    settings.pins.0 = pins;
+    settings.pins.0.starts_as_slave = settings.config.broker_role == BrokerRole::Slave;
     settings.is_told_open.0 = is_told_open;
     // A conflict that involves no file is reported later, when the broker starts.
     if let Some(located) = located {

@@ -11,7 +11,7 @@ const ORIGIN: &str = "the default";
 pub(super) fn rights(layers: &mut Layers) {
     let checks_logins = layers.last("authenticationEnabled").is_some_and(|value| value.eq_ignore_ascii_case("true"));
     if checks_logins && layers.last("authorizationEnabled").is_none() {
-        layers.flag(ORIGIN, "authorizationEnabled", "true");
+        layers.fallback(ORIGIN, "authorizationEnabled", "true");
     }
 }
 
@@ -24,6 +24,6 @@ pub(super) fn tls_mode(layers: &mut Layers) {
     }
     let requires = with_tls_file(&real::env(), &security).is_ok_and(|security| security.client_auth() == "require");
     if requires && layers.last("tls.server.mode").or(layers.last("tlsMode")).is_none() {
-        layers.flag(ORIGIN, "tls.server.mode", "enforcing");
+        layers.fallback(ORIGIN, "tls.server.mode", "enforcing");
     }
 }

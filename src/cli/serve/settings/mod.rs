@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use serde::Serialize;
 
 use self::places::absolute;
 use super::args::{BrokerArgs, NameserverArgs};
@@ -21,6 +22,7 @@ use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
+use crate::config::pins::Pins;
 use crate::config::security::APACHE_TLS_FILE;
 use crate::config::security::SecurityConfig;
 use crate::env::real;
@@ -29,18 +31,31 @@ pub use self::given::Given;
 pub use self::places::{announce_store, holds_store};
 
 const FAILOVER: &str = "enableFailover";
+/// The keys that a flag with a listen address replaces.
+pub(super) const LISTEN_KEYS: [&str; 2] = ["bindAddress", "listenPort"];
 
 /// All settings of a NameServer.
-#[derive(Default)]
+#[derive(Default, Serialize)]
 pub struct OfNameServer {
+    #[serde(flatten)]
     pub settings: NameServerSettings,
+    #[serde(flatten)]
     pub security: SecurityConfig,
+    #[serde(flatten)]
     pub controller: ControllerConfig,
     /// Whether `authenticationEnabled=false` was written.
+    #[serde(skip)]
     pub is_told_open: bool,
+    #[serde(skip)]
+    pub(super) pins: Pins,
 }
 
 impl OfNameServer {
+    fn apply(&mut self, layers: Layers) -> Result<()> {
+        self.pins = layers.pins();
+        layers.apply(self, OfNameServer::set)
+    }
+
     fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
         if SecurityConfig::has(key) {
             self.security.set(key, value)
@@ -97,7 +112,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
         if id > 0 {
             layers.flag("--broker-id", "brokerRole", "SLAVE");
         } else if layers.last("brokerRole") == Some("SLAVE") {
-            layers.flag("--broker-id", "brokerRole", "MASTER");
+            layers.fallback("--broker-id", "brokerRole", "MASTER");
         }
     }
     if failover {
@@ -105,7 +120,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     }
     layers.extend(sets);
     if let ("", Ok(nameservers)) = (layers.last("namesrvAddr").unwrap_or_default(), std::env::var("NAMESRV_ADDR")) {
-        layers.flag("NAMESRV_ADDR", "namesrvAddr", &nameservers);
+        layers.fallback("NAMESRV_ADDR", "namesrvAddr", &nameservers);
     }
     default_tls_file(&mut layers);
     default_acl_file(&mut layers, args.config.as_deref());
@@ -146,7 +161,7 @@ pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: b
 /// Defaults `tls.config.file` to the file that Apache's servers read, if it exists.
 fn default_tls_file(layers: &mut Layers) {
     if layers.last("tls.config.file").is_none() && real::env().disk.exists(Path::new(APACHE_TLS_FILE)) {
-        layers.flag("the default", "tls.config.file", APACHE_TLS_FILE);
+        layers.fallback("the default", "tls.config.file", APACHE_TLS_FILE);
     }
 }
 
@@ -168,7 +183,7 @@ fn default_acl_file(layers: &mut Layers, settings_file: Option<&Path>) {
         .map(|home| Path::new(&home).join("conf/plain_acl.yml"))
         .or(settings_file.map(|file| file.with_file_name("plain_acl.yml")));
     if let Some(file) = file {
-        layers.flag("the default", "aclFile", &file.display().to_string());
+        layers.fallback("the default", "aclFile", &file.display().to_string());
     }
 }
 
@@ -210,7 +225,7 @@ pub fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(
     default_tls_file(&mut layers);
     implied::tls_mode(&mut layers);
     all.is_told_open = layers.says_open();
-    layers.apply(|key, value| all.set(key, value))?;
+    all.apply(layers)?;
     let settings = &mut all.settings;
     settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));
     settings.config_store_path = absolute(&data.join(&settings.config_store_path));
@@ -237,7 +252,8 @@ pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Resul
         .saved(&data.join(sets.last("configStorePath").map_or(all.settings.config_store_path.as_path(), Path::new)))?;
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, data))?;
     layers.extend(sets);
-    layers.apply(|key, value| all.set(key, value))?;
+    all.apply(layers)?;
+    all.pins.add("--nameserver", &LISTEN_KEYS);
     Ok(all)
 }
 

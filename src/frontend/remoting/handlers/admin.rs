@@ -5,6 +5,7 @@ use std::future::Future;
 use super::users::forward;
 use super::{Call, PASSED_ON, Refused, json};
 use crate::access::shown;
+use crate::actors::broker::pinned::pinned_settings;
 use crate::actors::state::SettingsError;
 use crate::broker::{BrokerError, Effect, attributes};
 use crate::config::broker::{MOVED_TO, UpdateError};
@@ -205,11 +206,15 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     if let Some(group) = node.member().and_then(|member| member.group()) {
         check_min_in_sync(&text, &group).map_err(|why| Refused(Response::error(response::SYSTEM_ERROR, why)))?;
     }
+    let before = node.settings();
+    if let Err(pinned) = pinned_settings(node).check_request(&before.stored, &text) {
+        return Err(Refused(Response::error(response::SYSTEM_ERROR, pinned.to_string())));
+    }
     let old_address = node.route_address();
     match tables.flusher.update_settings(text.clone()).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
-            changes::share_settings(node, &call.backend.replication, &update).await?;
+            changes::share_settings(node, &call.backend.replication, &before.stored_shared, &update).await?;
             let address = node.route_address();
             let mut remarks = vec![update.to_string()];
             remarks.extend(used::remarks(&text, &update.changes));

@@ -41,7 +41,6 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         }
         remoting.note_heartbeat(connection.id, ticket.clone());
     }
-    call.backend.note_namespace(call.command.ext("ns").unwrap_or_default());
     pop::holder_seen(call.backend.pop_context(), holder(call, &data.client_id));
     let protocol = if call.command.ext(IS_GRPC) == Some("true") { Protocol::Grpc } else { Protocol::Remoting };
     if call.is_relayed {

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::{Call, Refused, json};
+use crate::actors::broker::pinned::pinned_settings;
 use crate::broker::BrokerError;
 use crate::broker::admin::statistics::Statistics;
 use crate::config::broker::{BrokerRole, BrokerSettings};
 use crate::ops::admin::progress::{Progress, Wanted, progress_of};
 use crate::ops::admin::queues::{EntryQuery, asked_subscription, entries};
 use crate::ops::admin::{clients, offsets, progress as consumption, topics};
-use crate::proto::body::route::{REPLICA_GROUP_ID, SETTINGS_IN_EFFECT};
+use crate::proto::body::route::{PINNED_SETTINGS, REPLICA_GROUP_ID, SETTINGS_IN_EFFECT, SHARES_SETTINGS};
 use crate::proto::body::{DataVersion, KvTable};
 use crate::proto::remoting::requests::{
     GetBrokerConfigResponse, GetBrokerConsumeStats, GetConsumeStats, GetConsumerConnectionList,
@@ -34,6 +35,12 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
         && !settings.extra.service_address.is_empty()
     {
         response = response.with(REPLICA_GROUP_ID, group.id.to_string());
+    }
+    if call.backend.node.member().is_some() {
+        response = response.with(SHARES_SETTINGS, "true");
+    }
+    if let Some(pins) = pinned_settings(&call.backend.node).to_text() {
+        response = response.with(PINNED_SETTINGS, pins);
     }
     Ok(match call.backend.node.pending_settings().in_effect() {
         Some(values) => response.with(SETTINGS_IN_EFFECT, values),

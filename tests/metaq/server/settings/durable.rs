@@ -43,7 +43,10 @@ fn no_shipped_file_weakens_a_send() {
 fn health_says_that_a_power_cut_can_lose_messages_until_the_broker_syncs() {
     let data = TempDir::new().unwrap();
     let may_lose = |server: &Server| server.done("cluster health").contains("a power cut can lose");
-    let server = Server::in_directory(data.path(), &["--set", "flushDiskType=ASYNC_FLUSH"]);
+    let server = Server::in_directory(data.path(), &[]);
+    server.done("cluster config set broker-a flushDiskType=ASYNC_FLUSH");
+    server.stop();
+    let server = Server::in_directory(data.path(), &[]);
     server.done("cluster config set broker-a flushDiskType=SYNC_FLUSH");
     assert!(may_lose(&server), "a saved value is not in effect");
     server.stop();

@@ -1,12 +1,15 @@
 //! `metaq send --delay`.
 
 use super::{start_broker, start_site};
+use crate::support::put;
 
 #[test]
 fn a_delay_is_sent_as_a_level_only_if_all_brokers_have_it() {
     let site = start_site();
-    let _a = start_broker(&site, "C", "a", 0, &["messageDelayLevel=7h 8h 9h"]);
-    let _b = start_broker(&site, "C", "b", 0, &["messageDelayLevel=7h 9h 8h"]);
+    let _brokers = [("a", "7h 8h 9h"), ("b", "7h 9h 8h")].map(|(name, levels)| {
+        put(site.directory(), &format!("{name}-0/config/broker.properties"), format!("messageDelayLevel={levels}"));
+        start_broker(&site, "C", name, 0, &[])
+    });
     site.done("topic create T -q 1");
     let stored = |delay: &str| {
         let sent = site.json(&format!("send T x --delay {delay}"));

@@ -9,7 +9,7 @@ use super::super::model::{ABSENT, ANY, Call, FACTS, Fact, Hold, KEPT, Kind, Name
 use super::super::{HEALTH_IS_TRUE, QUEUES};
 use super::reading::{self, saw_lookup};
 use super::sending::{self, DEAD_LETTERS, key_of};
-use super::servers::{SETTING, SETTING_BASE, may_have_lost_files, setting_value};
+use super::servers::{SETTING, SETTING_BASE, may_have_lost_files, sets_setting, setting_value};
 use super::{GROUPS, POPPERS, PULLERS, groups, offsets, topics};
 use crate::checkers::Violation;
 use crate::history::Message;
@@ -300,10 +300,10 @@ pub async fn configure(c: &mut Client) -> Taken {
     let master = c.run.stage.present_master(c.topic.broker);
     if c.dice.chance(500) {
         let value = c.dice.below(100) as i64;
-        // With automatic failover, the command also changes the setting at the other members of the replica group.
+        // Without failover, the command misses a slave that is not registered.
         let members = c.run.stage.members[c.topic.broker].iter();
         let intent = members.fold(Intent::new(), |intent, node| intent.may_set(Fact::Setting(*node), exactly(value)));
-        let intent = intent.sets(Fact::Setting(master), value).may_fail(!c.run.stage.plan.lasting.is_empty());
+        let intent = sets_setting(c, intent, value).may_fail(!c.run.stage.plan.lasting.is_empty());
         let change = format!("{SETTING}={}", SETTING_BASE + value);
         return c.command_with(intent, "cluster config set", &[&broker, &change]).await.map(drop);
     }

@@ -32,11 +32,21 @@ pub fn setting_value(text: Option<&str>) -> i64 {
     Some(value).filter(|value| (0..100).contains(value)).unwrap_or(ABSENT)
 }
 
+/// Adds a change of [`SETTING`] at the master to `intent`. With failover it holds at every member, and so after any
+/// election.
+pub fn sets_setting(c: &Client, intent: Intent, value: i64) -> Intent {
+    let stage = &c.run.stage;
+    let master = stage.present_master(c.topic.broker);
+    let members = stage.members[c.topic.broker].iter().filter(|node| stage.plan.failover.is_some() && **node != master);
+    members.chain([&master]).fold(intent, |intent, node| intent.sets(Fact::Setting(*node), value))
+}
+
 pub async fn configure(c: &mut Client) -> Taken {
-    let master = c.run.stage.present_master(c.topic.broker);
     let value = c.dice.below(100) as i64;
-    let request = requests::configure(format!("{SETTING}={}", SETTING_BASE + value));
-    c.ask(Intent::new().sets(Fact::Setting(master), value), request).await.map(drop)
+    let change = format!("{SETTING}={}", SETTING_BASE + value);
+    let has_failover = c.run.stage.plan.failover.is_some();
+    let request = if has_failover { requests::configure_master(change) } else { requests::configure(change) };
+    c.ask(sets_setting(c, Intent::new(), value), request).await.map(drop)
 }
 
 pub async fn read_settings(c: &mut Client) -> Taken {

@@ -9,30 +9,35 @@ use crate::actors::failover::Failover;
 use crate::actors::ha::{HaState, SettingsCopy};
 use crate::actors::state::{Node, SettingsError, Tables, lock};
 use crate::broker::table_copy::TableChanges;
-use crate::config::{promises, properties, retirement};
+use crate::config::promises::{self, Values};
+use crate::config::{properties, retirement, shared};
 use crate::env::Canary;
 use crate::ha::member::messages::StartRefusal;
-use crate::proto::body::permission::WRITE;
+use crate::proto::body::permission::{READ, WRITE};
 use crate::store::Store;
 
 /// Applies the master's settings from `news`. When this returns `Ok`, they are saved.
 pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &TableChanges) -> Result<()> {
     let own = node.settings();
-    if news.writable.is_some_and(|writable| writable != own.config.is_writable()) {
+    if let Some(writable) = news.writable
+        && (writable != own.config.is_writable() || news.unreadable == own.config.is_readable())
+    {
         crate::sometimes!("a slave copied a drain or its end");
-        let permission = own.config.broker_permission ^ WRITE;
-        take(tables, "brokerPermission", &permission.to_string()).await?;
+        let write = if writable { WRITE } else { 0 };
+        let read = if news.unreadable { 0 } else { READ };
+        let permission = (own.config.broker_permission & !(READ | WRITE)) | read | write;
+        take(tables, &[("brokerPermission", &permission.to_string())]).await?;
     }
     if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.extra.unfinished_retirement) {
         crate::sometimes!("a slave copied the state of an unfinished retirement");
-        take(tables, retirement::KEY, line).await?;
+        take(tables, &[(retirement::KEY, line)]).await?;
     }
-    if let Some(of_group) = news.group_settings.as_ref().filter(|_| !node.env.canary(Canary::SettingsNotCopied)) {
-        for (key, value) in promises::to_take(&own.config, &own.stored_promises, of_group) {
-            crate::sometimes!("a slave took a promised setting from its master");
-            take(tables, &key, &value).await?;
+    if let Some(mut of_group) = news.group_settings.clone().filter(|_| !node.env.canary(Canary::SettingsNotCopied)) {
+        if failover.standby.is_some() {
+            of_group = shared::for_another_site(of_group);
         }
-        failover.group_settings.change(|values| values.clone_from(of_group)).await?;
+        take_of_group(tables, &shared::to_take(&own.config, &own.stored_shared, &of_group)).await?;
+        failover.group_settings.change(|values| *values = of_group).await?;
     }
     let promises_less = promises::is_less(&node.settings().promises, &news.promises);
     failover.promises_less.store(promises_less, Ordering::Relaxed);
@@ -86,19 +91,39 @@ pub(super) fn check_delay_levels(node: &Node, ha: &HaState, news: &TableChanges,
     Ok(())
 }
 
-/// Changes and saves one setting, as an operator's request would.
-async fn take(tables: &Tables, key: &str, value: &str) -> Result<()> {
+/// Takes the replica group's values together, since some are valid only in combination. If this member refuses them,
+/// it takes each one that it can.
+async fn take_of_group(tables: &Tables, values: &Values) -> Result<()> {
+    if values.is_empty() {
+        return Ok(());
+    }
+    crate::sometimes!("a slave took a shared setting from its master");
+    let pairs = Vec::from_iter(values.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+    if !take(tables, &pairs).await? && pairs.len() > 1 {
+        for pair in pairs {
+            take(tables, &[pair]).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Changes and saves settings, as an operator's request would. Returns whether they were accepted.
+async fn take(tables: &Tables, pairs: &[(&str, &str)]) -> Result<bool> {
     let mut text = String::new();
-    properties::write(&mut text, key, value);
+    for (key, value) in pairs {
+        properties::write(&mut text, key, value);
+    }
     match tables.flusher.update_settings(text).await? {
         Ok(update) => {
-            let needs_restart = !update.at_next_start.is_empty();
-            tracing::info!(key, value, needs_restart, "copied a setting from the master");
+            for (key, value) in pairs {
+                let needs_restart = update.at_next_start.iter().any(|waiting| waiting == key);
+                tracing::info!(key, value, needs_restart, "copied a setting from the master");
+            }
+            Ok(true)
         }
         // The slave keeps its own value if `configBlackList` forbids the change, or the master's value conflicts with
         // its other settings. `metaq cluster health` shows the difference.
-        Err(SettingsError::Refused(_)) => {}
-        Err(error) => return Err(error.into()),
+        Err(SettingsError::Refused(_)) => Ok(false),
+        Err(error) => Err(error.into()),
     }
-    Ok(())
 }

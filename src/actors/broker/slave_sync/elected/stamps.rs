@@ -93,6 +93,7 @@ pub(crate) async fn news(
                 starts: starts.unwrap_or_default(),
                 commits,
                 writable: Some(settings.config.is_writable()),
+                unreadable: !settings.config.is_readable(),
                 retirement: Some(settings.extra.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),
                 promises: settings.promises.clone(),

@@ -1,0 +1,154 @@
+//! Finds the servers that `cluster config set` changes, and the keys that each one gets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Result;
+use futures::future::join_all;
+
+use super::reach::{self, Chosen};
+use crate::admin::Cluster;
+use crate::admin::brokers::target::{self, Target};
+use crate::config::pins::Pins;
+use crate::config::{promises, properties, shared};
+use crate::maps::CollectMap;
+use crate::proto::remoting::request;
+
+pub(super) type Settings = BTreeMap<String, String>;
+
+/// A server that the change concerns.
+pub(super) struct Server {
+    pub target: Target,
+    pub chosen: Chosen,
+    /// The server's settings before the change.
+    pub before: Settings,
+    pub pins: Pins,
+    /// The changes to send to it: none for a slave that copies them all.
+    pub changes: Settings,
+    shares_settings: bool,
+}
+
+pub(super) struct Selection {
+    pub servers: Vec<Server>,
+    /// The broker names with a slave that is down, and will not get the change by itself.
+    pub left_out: BTreeSet<String>,
+}
+
+/// Reads the servers that the argument `word` selects, and the slaves of the masters among them.
+pub(super) async fn select(cluster: &Cluster, word: &str, with_slaves: bool, changes: &Settings) -> Result<Selection> {
+    let has_shared = changes.keys().any(|key| shared::is_shared(key));
+    let mut targets = target::nameservers(cluster, word).await?;
+    if targets.is_empty() {
+        targets = target::brokers(cluster, word, with_slaves && !has_shared).await?;
+    }
+    let are_several = targets.len() > 1;
+    let reads = targets.into_iter().map(|target| {
+        let is_master = target.id == Some(0);
+        let chosen = if is_master && (word == target.name || word == target::ALL) {
+            Chosen::AsMaster
+        } else if !is_master && are_several {
+            Chosen::AmongOthers
+        } else {
+            Chosen::Itself
+        };
+        Server::read(cluster, target, chosen, changes.clone())
+    });
+    let mut selection = Selection { servers: Vec::new(), left_out: BTreeSet::new() };
+    for read in join_all(reads).await {
+        selection.add(read?);
+    }
+    if has_shared && selection.servers.iter().any(|server| server.target.id == Some(0)) {
+        let mut of_slaves = changes.clone();
+        of_slaves.retain(|key, _| with_slaves || shared::is_shared(key));
+        selection.add_slaves(cluster, &of_slaves).await?;
+    }
+    Ok(selection)
+}
+
+/// The outcome of reading a server's settings.
+enum Read {
+    Up(Server),
+    Down(Target, Chosen),
+}
+
+impl Selection {
+    fn add(&mut self, read: Read) {
+        match read {
+            Read::Up(server) => self.servers.push(server),
+            Read::Down(target, chosen) => self.left_out.extend(is_needed(&target, chosen).then_some(target.name)),
+        }
+    }
+
+    /// Adds the registered slaves of the selected masters.
+    async fn add_slaves(&mut self, cluster: &Cluster, changes: &Settings) -> Result<()> {
+        let table = cluster.admin.clusters().await?.broker_addr_table;
+        let mut reads = Vec::new();
+        for master in self.servers.iter().filter(|server| server.target.id == Some(0)) {
+            let members = table.get(&master.target.name).into_iter().flat_map(target::members);
+            let slaves = Vec::from_iter(members.filter(|it| it.id != Some(0) && it.address != master.target.address));
+            if slaves.is_empty() && master.misses_slave() {
+                self.left_out.insert(master.target.name.clone());
+            }
+            reads.extend(slaves.into_iter().map(|slave| Server::read_slave(cluster, master, slave, changes)));
+        }
+        let slaves = join_all(reads).await;
+        for read in slaves {
+            self.add(read?);
+        }
+        Ok(())
+    }
+}
+
+/// Whether the command fails if this server is down. A NameServer is only left out.
+fn is_needed(target: &Target, chosen: Chosen) -> bool {
+    !target.is_nameserver() && chosen != Chosen::AsCopier
+}
+
+impl Server {
+    pub(super) fn is_needed(&self) -> bool {
+        is_needed(&self.target, self.chosen)
+    }
+
+    async fn read(cluster: &Cluster, mut target: Target, chosen: Chosen, changes: Settings) -> Result<Read> {
+        let code = if target.is_nameserver() { request::GET_NAMESRV_CONFIG } else { request::GET_BROKER_CONFIG };
+        let request = async |at: &Target| Ok(cluster.admin.shown_settings(&at.address, code).await?);
+        let Some(shown) = reach::ask(cluster, &mut target, chosen, request).await? else {
+            return Ok(Read::Down(target, chosen));
+        };
+        let before = properties::parse(&shown.saved).collect_map();
+        let mut pins = Pins::parse(&shown.pinned);
+        if shown.shares_settings && chosen == Chosen::Itself && target.id != Some(0) {
+            // The slave accepts these keys, because a drain repeats them there, and then copies its master's again.
+            pins.add("the master", &shared::CLOSING_KEYS);
+        }
+        Ok(Read::Up(Server { target, chosen, before, pins, changes, shares_settings: shown.shares_settings }))
+    }
+
+    async fn read_slave(cluster: &Cluster, master: &Server, slave: Target, changes: &Settings) -> Result<Read> {
+        let copies_all = changes.keys().all(|key| master.passes_on(key));
+        let chosen = if copies_all { Chosen::AsCopier } else { Chosen::AmongOthers };
+        let mut read = Server::read(cluster, slave, chosen, changes.clone()).await?;
+        if let Read::Up(slave) = &mut read
+            && slave.shares_settings
+        {
+            // A request could overtake the copy, and would then be refused as a departure from the group's value.
+            slave.changes.retain(|key, _| !(master.passes_on(key) && shared::is_kept_by_group(key)));
+        }
+        Ok(read)
+    }
+
+    fn has(&self, key: &str, value: &str) -> bool {
+        self.before.get(key).is_some_and(|own| own == value)
+    }
+
+    /// Whether this master's slaves copy a change of `key`.
+    fn passes_on(&self, key: &str) -> bool {
+        let is_copied = if self.shares_settings { shared::is_shared(key) } else { promises::is_promised(key) };
+        is_copied && self.has("enableFailover", "true")
+    }
+
+    /// Whether this master, without failover and without a registered slave, is known to have one.
+    fn misses_slave(&self) -> bool {
+        let waits = self.has("brokerRole", "SYNC_MASTER") && !self.has("inSyncReplicas", "1");
+        waits && !self.has("enableFailover", "true") && !self.changes.contains_key("brokerRole")
+    }
+}
