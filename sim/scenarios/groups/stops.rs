@@ -31,9 +31,10 @@ pub const CLEAN_STOP: Scenario = Scenario {
 
 const RESPONDS: &str = "a clean stop responds to every poll";
 const HOLD: Duration = Duration::from_secs(15);
-/// Slow enough that a poll which does not wait is nearly always on its way.
+/// Slow enough that a poll which does not wait is nearly always on its way. Even with two outliers, a round
+/// trip stays below the 200 ms for which a stopping broker refuses polls.
 const LINK: LinkSettings =
-    LinkSettings { latency_min: Duration::from_millis(5), latency_max: Duration::from_millis(40), ..LinkSettings::LAN };
+    LinkSettings { latency_min: Duration::from_millis(3), latency_max: Duration::from_millis(9), ..LinkSettings::LAN };
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
