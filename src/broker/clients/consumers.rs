@@ -132,8 +132,9 @@ pub enum Subscription<'a> {
     GroupUnknown,
     /// Nobody in the group subscribed to the topic.
     TopicUnknown { broadcasting: bool },
-    /// The puller's own subscription; the group's newest if the puller is no member.
-    Found { broadcasting: bool, subscribed: &'a Subscribed },
+    /// The puller's own subscription; the group's newest if the puller is no member. `filters_differ` if the
+    /// members have different filters for the topic.
+    Found { broadcasting: bool, filters_differ: bool, subscribed: &'a Subscribed },
 }
 
 /// The consumers by group. A group without members does not exist.
@@ -340,7 +341,9 @@ impl ConsumerGroups {
         let broadcasting = group.message_model == MessageModel::Broadcasting;
         let own = group.members.get(&connection).and_then(|member| member.subscriptions.get(topic));
         match own.or_else(|| group.union.get(topic)) {
-            Some(subscribed) => Subscription::Found { broadcasting, subscribed },
+            Some(subscribed) => {
+                Subscription::Found { broadcasting, filters_differ: group.differing.contains_key(topic), subscribed }
+            }
             None => Subscription::TopicUnknown { broadcasting },
         }
     }

@@ -15,6 +15,7 @@ use crate::proto::message::system::TOOLS_GROUP;
 
 use super::clients::{ConsumerGroups, CopiedSubscription, Subscription};
 use super::groups::GroupView;
+use super::offsets::{Reader, is_accounted};
 use super::role::Role;
 use super::topics::TopicView;
 use super::{BrokerError, ConnectionId};
@@ -213,10 +214,12 @@ pub fn registered_filter(
     registered: &ConsumerGroups,
 ) -> Result<Arc<Filter>, BrokerError> {
     let found = registered.subscription(group.name(), connection, topic);
-    let (broadcasting, subscribed) = match found {
+    let (broadcasting, filters_differ, subscribed) = match found {
         Subscription::GroupUnknown => return Err(BrokerError::GroupNotRegistered),
-        Subscription::TopicUnknown { broadcasting } => (broadcasting, None),
-        Subscription::Found { broadcasting, subscribed } => (broadcasting, Some(subscribed)),
+        Subscription::TopicUnknown { broadcasting } => (broadcasting, false, None),
+        Subscription::Found { broadcasting, filters_differ, subscribed } => {
+            (broadcasting, filters_differ, Some(subscribed))
+        }
     };
     if broadcasting && !group.broadcast_enabled() {
         crate::sometimes!("a group that may not broadcast was refused");
@@ -225,6 +228,15 @@ pub fn registered_filter(
     check_topic_allowed(group, topic)?;
     let subscribed = subscribed.ok_or(BrokerError::SubscriptionMissing)?;
     check_language(rules, &subscribed.data.expression_type)?;
+    // While the members' filters differ, a pull needs its client's current filter. With a wider one, the client would
+    // drop what another member wants.
+    if filters_differ && is_accounted(group.name()) {
+        let member = registered.member_over(group.name(), connection);
+        let is_outdated = subscribed.data.sub_version < sub_version;
+        if member.is_none_or(|member| is_outdated && member.reader() != Reader::Broadcasting) {
+            return Err(BrokerError::SubscriptionNotLatest);
+        }
+    }
     // The client has changed its subscription, and its heartbeat has not arrived yet: the old filter would skip
     // messages. Clients filter tags themselves, so a tag subscription gets all messages instead of stalling.
     // They do not evaluate other expressions.

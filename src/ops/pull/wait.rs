@@ -38,29 +38,35 @@ impl Pull {
             self.group = group;
         }
         self.lead = self.reset_meanwhile(reader).map(Lead::Moved);
-        self.renew_filter(reader.tables);
+        self.renew_filter(reader.tables)?;
         self.attempt(reader, records, true)
     }
 
     /// Reloads the filters. The consumer may have widened its subscription while the pull waited, or a member with
     /// another filter may have joined. The old filters would skip those messages.
-    fn renew_filter(&mut self, tables: &Tables) {
+    fn renew_filter(&mut self, tables: &Tables) -> Result<(), BrokerError> {
         if self.sub_version.is_none() && self.filter.is_all() {
-            return;
+            return Ok(());
         }
         let consumers = &tables.clients().consumers;
         let topic = &**self.topic.name();
-        if let Some(sub_version) = self.sub_version
-            && let Ok(filter) = pull::registered_filter(
-                &self.settings.pull,
-                (&self.group, self.connection),
-                (topic, sub_version),
-                consumers,
-            )
+        if let Some(sub_version) = self.sub_version {
+            let member = (&*self.group, self.connection);
+            match pull::registered_filter(&self.settings.pull, member, (topic, sub_version), consumers) {
+                Ok(filter) => self.filter = filter,
+                Err(error @ BrokerError::SubscriptionNotLatest) => return Err(error),
+                Err(_) => {}
+            }
+        }
+        // The member has left, and a response would have the filter of those that stay.
+        if self.group_filters.is_some()
+            && self.sub_version.is_some()
+            && consumers.client_of(self.group.name(), self.connection).is_none()
         {
-            self.filter = filter;
+            return Err(BrokerError::SubscriptionNotLatest);
         }
         self.group_filters = group_filters(consumers, (self.group.name(), self.connection), topic, &self.filter);
+        Ok(())
     }
 
     /// Suspends a pull whose next message is for other members. Returns `true` if its long polling has to end.

@@ -79,3 +79,18 @@ async fn no_pull_waits_for_the_subscription_of_its_own_member() {
     pull(&puller, "*", 0).await;
     assert!(warns(&puller).await);
 }
+
+/// Java's push consumer raises its subscription's version at each rebalance, and drops the tags that it does not want.
+#[tokio::test]
+async fn a_pull_whose_filter_is_unknown_is_refused_while_the_members_differ() {
+    let broker = broker_with(&["refunded"]).await;
+    let old = member(&broker, "old", "paid").await;
+    let _new = member(&broker, "new", "paid || refunded").await;
+    let mut ahead = pull_command("cg", "Orders", 0, Duration::ZERO);
+    ahead.ext.set("sysFlag", "0");
+    ahead.ext.set("subVersion", "1");
+    assert_eq!(old.ask(ahead.clone()).await.code, response::SUBSCRIPTION_NOT_LATEST);
+    assert_eq!(broker.client().await.ask(ahead.clone()).await.code, response::SUBSCRIPTION_NOT_LATEST);
+    old.get(heartbeat("old", "cg", "Orders", ("paid", 1))).await;
+    assert_eq!(old.ask(ahead).await.code, response::PULL_NOT_FOUND);
+}
