@@ -86,15 +86,13 @@ pub(super) fn is_thread_count(value: &str) -> bool {
 }
 
 /// An additional check for run-time changes of listen addresses. The server binds them only at its next start, so a
-/// request may save only an address that cannot fail then.
+/// request may save only an address that cannot fail then. A wildcard fails at a server without users.
 pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
     let value = value.trim();
     let reason = match key {
         "metricsPromExporterHost" if value.is_empty() => return Ok(()),
-        "bindAddress" | "metricsPromExporterHost"
-            if !ip(value).is_some_and(|ip| ip.is_unspecified() || ip.is_loopback()) =>
-        {
-            "a request can only set a loopback or wildcard address; set others in the settings file"
+        "bindAddress" | "metricsPromExporterHost" if !ip(value).is_some_and(|ip| ip.is_loopback()) => {
+            "a request can only set a loopback address; set others in the settings file"
         }
         _ => return Ok(()),
     };

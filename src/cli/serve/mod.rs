@@ -130,7 +130,7 @@ pub fn nameserver(
         );
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
-    if !security.signs() && !is_told_open {
+    if !security.has_inner_credentials() && !is_told_open {
         closed::refuse_beyond_loopback(&env, [address].into_iter().chain(http.address()?), Server::Separate)?;
     }
     if args.print {

@@ -167,6 +167,7 @@ class MetaqBroker(Node):
             "brokerName": name,
             "brokerId": 0,
             "brokerIP1": "127.0.0.1",
+            "bindAddress": "127.0.0.1",
             "listenPort": self.address.split(":")[1],
             **BROKER_SETTINGS,
             **settings,

@@ -52,7 +52,7 @@ fn no_port_opens_beyond_loopback_without_users_and_a_dry_run_says_so() {
     let folder = TempDir::new().unwrap();
     let data = folder.path().join("data");
     let exporter = ["--set=metricsExporterType=PROM", "--set=metricsPromExporterHost=0.0.0.0"];
-    let lines: [(Line, &[&str]); 14] = [
+    let lines: [(Line, &[&str]); 15] = [
         (serve::up, &["--broker", WILDCARD]),
         (serve::up, &["--nameserver", WILDCARD]),
         (serve::up, &["--grpc", WILDCARD]),
@@ -67,6 +67,10 @@ fn no_port_opens_beyond_loopback_without_users_and_a_dry_run_says_so() {
         (serve::broker, &exporter),
         (serve::nameserver, &["--listen", WILDCARD]),
         (serve::nameserver, &["--http", WILDCARD]),
+        (
+            serve::nameserver,
+            &["--listen", WILDCARD, "--set=innerCredentialsFile=a", "--set=innerCredentialsEnforced=false"],
+        ),
     ];
     for (line, flags) in lines {
         for dry_run in [&[][..], &["-p"]] {

@@ -8,6 +8,7 @@ use futures::future::join_all;
 use super::reach::{self, Chosen};
 use crate::admin::Cluster;
 use crate::admin::brokers::target::{self, Target};
+use crate::broker::admin::health::KNOWN_SLAVES;
 use crate::config::pins::Pins;
 use crate::config::{promises, properties, shared};
 use crate::maps::CollectMap;
@@ -85,7 +86,7 @@ impl Selection {
         for master in self.servers.iter().filter(|server| server.target.id == Some(0)) {
             let members = table.get(&master.target.name).into_iter().flat_map(target::members);
             let slaves = Vec::from_iter(members.filter(|it| it.id != Some(0) && it.address != master.target.address));
-            if slaves.is_empty() && master.misses_slave() {
+            if master.misses_slave(cluster, &slaves).await {
                 self.left_out.insert(master.target.name.clone());
             }
             reads.extend(slaves.into_iter().map(|slave| Server::read_slave(cluster, master, slave, changes)));
@@ -146,9 +147,14 @@ impl Server {
         is_copied && self.has("enableFailover", "true")
     }
 
-    /// Whether this master, without failover and without a registered slave, is known to have one.
-    fn misses_slave(&self) -> bool {
+    /// Whether this master, without failover, is known to have a slave that is not among the `registered` ones.
+    async fn misses_slave(&self, cluster: &Cluster, registered: &[Target]) -> bool {
+        if self.has("enableFailover", "true") || self.changes.contains_key("brokerRole") {
+            return false;
+        }
+        let state = cluster.admin.broker_state(&self.target.address).await.unwrap_or_default();
+        let mut known = state.get(KNOWN_SLAVES).into_iter().flat_map(|ids| ids.split(',')).flat_map(str::parse);
         let waits = self.has("brokerRole", "SYNC_MASTER") && !self.has("inSyncReplicas", "1");
-        waits && !self.has("enableFailover", "true") && !self.changes.contains_key("brokerRole")
+        waits && registered.is_empty() || known.any(|id| registered.iter().all(|slave| slave.id != Some(id)))
     }
 }

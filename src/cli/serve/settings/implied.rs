@@ -2,6 +2,7 @@
 
 use crate::actors::security::with_tls_file;
 use crate::cli::support::layers::Layers;
+use crate::cli::support::output::tell;
 use crate::config::security::SecurityConfig;
 use crate::env::real;
 
@@ -11,6 +12,7 @@ const ORIGIN: &str = "the default";
 pub(super) fn rights(layers: &mut Layers) {
     let checks_logins = layers.last("authenticationEnabled").is_some_and(|value| value.eq_ignore_ascii_case("true"));
     if checks_logins && layers.last("authorizationEnabled").is_none() {
+        tell!("note: rights are checked too; for logins alone, write authorizationEnabled=false");
         layers.fallback(ORIGIN, "authorizationEnabled", "true");
     }
 }
@@ -24,6 +26,9 @@ pub(super) fn tls_mode(layers: &mut Layers) {
     }
     let requires = with_tls_file(&real::env(), &security).is_ok_and(|security| security.client_auth() == "require");
     if requires && layers.last("tls.server.mode").or(layers.last("tlsMode")).is_none() {
+        tell!(
+            "note: plain text is refused, since client certificates are required; tls.server.mode=permissive admits it"
+        );
         layers.fallback(ORIGIN, "tls.server.mode", "enforcing");
     }
 }

@@ -43,6 +43,7 @@ fn a_change_at_a_master_reaches_its_slave_except_for_addresses() {
     slave.stop();
     nameserver.exits("cluster config set broker-a fileReservedTime=800", 3, "a slave of broker-a is down");
     nameserver.done("cluster config set broker-a brokerRole=ASYNC_MASTER");
+    nameserver.exits("cluster config set broker-a fileReservedTime=900", 3, "a slave of broker-a is down");
 }
 
 #[test]

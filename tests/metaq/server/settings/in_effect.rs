@@ -166,7 +166,7 @@ async fn a_request_is_checked_by_the_rules_of_the_next_start() {
         ("listenPort=7000\ngrpcServerPort=7000".to_owned(), "have to differ"),
         ("listenPort=7000\nhaListenPort=0\ngrpcServerPort=7001".to_owned(), "have to differ"),
         ("metricsExporterType=PROM\nmetricsPromExporterPort=7000\nlistenPort=7000".to_owned(), "have to differ"),
-        ("metricsPromExporterHost=192.0.2.1".to_owned(), "loopback or wildcard"),
+        ("metricsPromExporterHost=192.0.2.1".to_owned(), "only set a loopback"),
     ] {
         let answer = client.ask(update_settings(&text)).await;
         assert!(answer.code == 1 && answer.remark.as_ref().unwrap().contains(why), "{text}: {:?}", answer.remark);

@@ -53,7 +53,8 @@ async fn a_broker_saves_nothing_that_the_next_start_would_refuse() {
         ("brokerIP1=0.0.0.0", 1, "wildcard"),
         ("brokerIP1=no..name", 1, "cannot resolve this name"),
         ("serviceAddress=nowhere", 1, "HOST:PORT"),
-        ("bindAddress=192.0.2.1", 1, "loopback or wildcard"),
+        ("bindAddress=192.0.2.1", 1, "only set a loopback"),
+        ("bindAddress=0.0.0.0", 1, "only set a loopback"),
         ("filterModulesDir=/elsewhere", 16, "black list"),
         ("brokerConfigPath=/elsewhere", 16, "black list"),
     ] {
@@ -71,7 +72,7 @@ async fn a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
     let client = Client::connect(nameserver.address()).await;
     for (body, code, says) in [
         ("bindAddress=not an address", 1, "`bindAddress`"),
-        ("bindAddress=nowhere.invalid", 1, "loopback or wildcard"),
+        ("bindAddress=nowhere.invalid", 1, "only set a loopback"),
         ("maxBrokers=0", 1, "1 or more"),
         ("enableControllerInNamesrv=true", 1, "no controller"),
         ("kvConfigPath=/elsewhere", 16, "black list"),
