@@ -77,8 +77,8 @@ enum ClusterCommand {
     Export(Change<ExportArgs>),
     /// Make the topics, groups and users' rights as a file of `metaq cluster export` says
     ///
-    /// A field that an entry omits gets its default, but a safeguard such as `disabled`,
-    /// `perm` or `orderly` stays. Nothing is deleted without --prune.
+    /// A field that an entry omits gets its default, but a safeguard such as
+    /// `disabled`, `perm` or `orderly` stays. Nothing is deleted without --prune.
     ///
     ///   metaq cluster apply cluster.yaml --dry-run
     #[command(verbatim_doc_comment)]
