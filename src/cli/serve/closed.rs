@@ -32,6 +32,8 @@ pub fn refuse_beyond_loopback(
     let own_name = env.net.own_name();
     let with_folder = |host: &str| format!("  {line} --secure-dir {}", quoted(&format!("secure/{host}")));
     let failure = Failure::usage(format!("this server has no users, so it does not listen on {port}"));
+    let failure =
+        failure.hint("a cluster that already runs without users takes the open way below: see docs/upgrading.md");
     let failure = match server {
         Server::Node([]) => failure.hint("to require TLS and users:").hint(format!("  {line} --secure")),
         Server::Node(peers) => {

@@ -139,6 +139,10 @@ pub fn nameserver(
     run(async move {
         // Catch signals from here on, so that one during start-up also leads to a clean shutdown.
         let stop = stop_needed();
+        // `kvConfigPath` can also name a file in a folder that is not the NameServer's own.
+        if folder.ends_with("namesrv") {
+            create_store_folder(&env, &folder);
+        }
         let enforced = with_tls_file(&env, &security)?;
         let kv_config = settings.kv_config_path.clone();
         let beside = Beside { pins, ..Beside::default() };

@@ -60,8 +60,10 @@ fn has_topic(folder: &Path, topic: &str) -> bool {
 #[test]
 #[ignore = "long tier"]
 fn a_single_node_serves_until_a_second_member_has_caught_up() {
-    let mut trio = Trio::new(&["haFlowControlEnable=true", "maxHaTransferByteInSecond=1000"]);
+    let mut trio = Trio::new(&[]);
     run_single(&mut trio);
+    let slow_copy = "haFlowControlEnable=true\nmaxHaTransferByteInSecond=1000\n";
+    std::fs::write(trio.nodes[0].data.join("config/broker.properties"), slow_copy).unwrap();
     trio.start_all();
     let shows_progress = |said: &str| said.contains("a second member to catch up") && said.contains("lacks 0.2 MiB");
     trio.until(&["cluster", "health"], |ran| shows_progress(&ran.out));

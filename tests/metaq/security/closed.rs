@@ -189,6 +189,8 @@ fn other_users_of_the_machine_cannot_enter_a_folder_with_messages() {
     let of_broker = folder.path().join("broker");
     Server::spawn(serve::broker(&of_broker, &[])).stop();
     assert_eq!(mode(&of_broker), 0o700);
+    Server::spawn(serve::nameserver(folder.path(), &[])).stop();
+    assert_eq!(mode(&folder.path().join("namesrv")), 0o700);
 }
 
 #[test]

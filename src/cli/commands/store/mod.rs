@@ -109,6 +109,11 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
     }
     let log_directory = args.commit_log.or(file.commit_log()).unwrap_or_else(|| directory.join("commitlog"));
     if !disk.exists(&log_directory) && !disk.exists(&directory.join("consumequeue")) {
+        if let Err(error) = disk.read_dir(directory)
+            && error.kind() == std::io::ErrorKind::PermissionDenied
+        {
+            bail!("cannot read {}: {error}; run this as the store's owner", directory.display());
+        }
         bail!("there is no store in {}: neither `commitlog` nor `consumequeue`", directory.display());
     }
     let _lock = lock(&*disk, directory)?;
