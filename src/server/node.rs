@@ -1,7 +1,7 @@
 //! Starts the NameServer of a node that also runs brokers, as `metaq up` does.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,17 +50,17 @@ impl StoresOpening {
     }
 }
 
-/// Starts the NameServer in `data`. It listens on `address`, and on that port at the addresses `also_at`. `brokers` are the
-/// node's brokers, which start later and share its security settings.
+/// Starts a node's NameServer for the simulator. It also listens at the addresses `also_at`.
 ///
 /// # Errors
 /// As [`NameServerHandle::start_with_controller`], or if the folder is a standby's, or its recovery was interrupted.
+#[cfg(feature = "sim")]
 pub async fn start_nameserver(
     env: &Env,
     settings: NameServerSettings,
     controller: &ControllerConfig,
     address: SocketAddr,
-    also_at: BTreeSet<IpAddr>,
+    also_at: BTreeSet<std::net::IpAddr>,
     data: &Path,
     brokers: &[BrokerSettings],
 ) -> Result<(NameServerHandle, StoresOpening)> {
@@ -68,7 +68,7 @@ pub async fn start_nameserver(
     start_nameserver_beside(env, settings, controller, address, beside, data, brokers).await
 }
 
-/// [`start_nameserver`] with more of what its process knows.
+/// Starts the NameServer in `data`. `brokers` are the node's brokers, which start later and share its security settings.
 pub(crate) async fn start_nameserver_beside(
     env: &Env,
     settings: NameServerSettings,
