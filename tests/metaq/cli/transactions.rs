@@ -35,15 +35,16 @@ async fn transactions_are_listed_shown_and_decided() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_that_was_given_up_can_still_be_committed() {
-    let eager = ["--set", "transactionCheckMax=0", "--set", "transactionTimeOut=0"];
-    let server = Server::with(&[&eager[..], &["--set", "transactionCheckInterval=100"]].concat());
+    let server = Server::with(&["--set", "transactionCheckInterval=100"]);
+    server.done("cluster config set all transactionCheckMax=0 transactionTimeOut=0");
     let client = Client::new(&real::env(), server.nameserver()).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Unknown }).unwrap();
     let sent = producer.send(Message::new("Orders", "a"), |_| async { LocalTransaction::Unknown }).await.unwrap();
     let id = sent.half.message_id;
     server.until(&["txn", "list"], |ran| ran.out.contains("given up"));
-    // It may be given up again before the decision comes.
-    server.until(&["txn", "commit", &id, "--yes"], |ran| ran.code == Some(0));
+    // Otherwise it is given up again within 100 ms, which on a busy machine is before the decision comes.
+    server.done("cluster config set all transactionCheckMax=1000000");
+    server.done(&["txn", "commit", &id, "--yes"]);
     server.until(&["tail", "Orders", "--format", "{body}"], |ran| ran.out == "a\n");
     client.close().await;
 }
