@@ -23,6 +23,7 @@ use crate::admin::{Cluster, Extent, Outdated, Plan, confirm, note};
 use crate::client::ClientOptions;
 
 const UNKNOWN_PLAN: &str = "this plan has expired, or has been tried already; check the new one";
+const BUSY_PLAN: &str = "a plan for this name is still running; confirm again in a moment";
 const NOTES_MAX: usize = 100;
 /// The most messages that one request reads.
 const MESSAGES_MAX: u64 = 1000;
@@ -210,6 +211,7 @@ impl Operation {
                 Err(error) if error.is::<Outdated>() => Outdated.to_string(),
                 Err(error) => return Err(error.into()),
             },
+            Claim::Busy => return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, BUSY_PLAN)),
             Claim::Unknown => UNKNOWN_PLAN.to_owned(),
         };
         match take(Step::Show)? {

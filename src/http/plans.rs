@@ -16,6 +16,8 @@ use crate::env::Env;
 use crate::server::new_secret;
 
 const LIFETIME: Duration = Duration::from_secs(3600);
+/// How long a confirmation waits for another one. It holds one of the port's permits meanwhile.
+const WAIT_MAX: Duration = Duration::from_secs(3);
 const PLANS_MAX: usize = 1024;
 const BYTES_MAX: usize = 64 << 20;
 
@@ -67,6 +69,8 @@ pub(super) struct Plans {
 pub(super) enum Claim<'a> {
     Shown(Arc<Extent>, Turn<'a>),
     Done(Vec<u8>),
+    /// Another plan for the same subject is still running, or this one.
+    Busy,
     Unknown,
 }
 
@@ -89,11 +93,15 @@ impl Plans {
         id
     }
 
-    /// Takes the plan with this id. It blocks while another plan for the same subject runs, so that two operators who
+    /// Takes the plan with this id. It waits while another plan for the same subject runs, so that two operators who
     /// confirm at once do not both send the same messages.
     pub(super) fn claim(&self, id: &str, asked: &Asked) -> Claim<'_> {
-        let waited = self.has_ended.wait_while(self.table(), |table| table.running.contains(&asked.subject));
-        let mut table = waited.unwrap_or_else(PoisonError::into_inner);
+        let is_busy = |table: &mut Table| table.running.contains(&asked.subject);
+        let waited = self.has_ended.wait_timeout_while(self.table(), WAIT_MAX, is_busy);
+        let (mut table, waited) = waited.unwrap_or_else(PoisonError::into_inner);
+        if waited.timed_out() {
+            return Claim::Busy;
+        }
         let now = self.env.clock.monotonic();
         let is_it = |it: &Kept| it.id == id && it.asked == *asked && now < it.since + LIFETIME;
         let Some(at) = table.kept.iter().position(is_it) else { return Claim::Unknown };

@@ -209,7 +209,7 @@ describe("three nodes behind a balancer", () => {
     const master = async () => (await nodes[0].json("cluster", "list")).find(({ role }) => role === "master").address;
     const first = await master();
     await tab.open("/");
-    await tab.hasTile("Messages in today", "3(complete since.*)?");
+    await tab.hasTile("Messages in today", "3");
     await tab.click("Make master");
     await tab.sees("the master of broker-a");
     await tab.click("Make master");
@@ -223,7 +223,7 @@ describe("three nodes behind a balancer", () => {
     await tab.rows("replicas", `master: ${first} -> ${second}`).waitFor();
     await tab.click("Overview");
     await tab.hasTile("Brokers up", "2 of 3");
-    await tab.hasTile("Messages in today", "0without brokers that are down");
+    await tab.hasTile("Messages in today", "3");
     await tab.hasTile("Commit logs", "[\\d.]+ KiB");
     await tab.click("Forget");
     await tab.sees("it can never start on its data folder again");

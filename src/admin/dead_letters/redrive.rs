@@ -18,6 +18,8 @@ use crate::admin::text::{count, flag, option, words};
 use crate::admin::unfinished::{Note, Progress};
 use crate::admin::{Cluster, Failure, Partial, Plan, groups, note, record};
 use crate::env::Millis;
+use crate::proto::body::BrokerData;
+use crate::proto::body::reports::GroupReport;
 
 /// How often the sent dead letters are recorded as redriven. After an interruption, the ones that were sent since the
 /// last save are sent again.
@@ -99,7 +101,10 @@ async fn require_readers(cluster: &Cluster, group: &str) -> Result<()> {
     let brokers = cluster.admin.brokers().await?;
     let answers = cluster.ask(&brokers, |broker| cluster.admin.group_report(broker, group, None)).await;
     let reports = Vec::from_iter(answers.into_iter().filter_map(|(broker, report)| Some((broker, report.ok()?))));
-    let Some(obstacle) = (Readers { group, reports: &reports }).obstacle_to_redrive() else { return Ok(()) };
+    let Some(mut obstacle) = (Readers { group, reports: &reports }).obstacle_to_redrive() else { return Ok(()) };
+    if obstacle == Obstacle::NoMember && began_by_pulling(cluster, &brokers, group, &reports).await {
+        obstacle = Obstacle::PullConsumers;
+    }
     if obstacle == Obstacle::NoMember {
         note!(
             cluster,
@@ -120,6 +125,22 @@ async fn require_readers(cluster: &Cluster, group: &str) -> Result<()> {
         );
     }
     Err(failure.into())
+}
+
+/// Whether a stopped group has begun in one of its topics with pull consumers.
+async fn began_by_pulling(
+    cluster: &Cluster,
+    brokers: &[BrokerData],
+    group: &str,
+    reports: &[(String, GroupReport)],
+) -> bool {
+    for topic in BTreeSet::from_iter(reports.iter().flat_map(|(_, report)| &report.known_topics)) {
+        let starts = cluster.ask(brokers, |broker| cluster.admin.group_start(broker, group, topic)).await;
+        if starts.into_iter().any(|(_, start)| start.ok().flatten().is_some_and(|it| it.is_of_pull_consumers())) {
+            return true;
+        }
+    }
+    false
 }
 
 /// The topics in which the letters failed. Two are enough for the warning, so no more are kept.

@@ -198,6 +198,10 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
     }
     mention_rate(&cluster, &args.group, repeated).await;
     let is_filtered = cluster.shows_plan() && describe_readers(&cluster, &args, &brokers, repeated).await;
+    let mut extent = extent_of(&cluster, &changes);
+    if of_topic.is_some() && cluster.shows_plan() {
+        show_removed_queues(&cluster, &args, &brokers, &changes, &mut extent).await?;
+    }
     let up_to = if is_filtered { "up to " } else { "" };
     let group = args.group.clone();
     let topic = format!("topic {}{}", args.topic, cluster.place());
@@ -210,7 +214,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         (0, _) => format!("make group {group} skip {skip} of {topic}, up to {to}"),
         _ => format!("make group {group} replay {again} of {topic} and skip {skip}, to resume at {to}"),
     };
-    Ok(Plan::within(extent_of(&cluster, &changes), what, changes.clone(), async move {
+    Ok(Plan::within(extent, what, changes.clone(), async move {
         match of_topic {
             Some(to) => reset_brokers(&cluster, &args, &brokers, to, note).await?,
             None => reset_queues(&cluster, &args.group, &targets, note).await?,
@@ -219,6 +223,28 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         cluster.closing_hint("see its lag with", &words!("group lag {}", group));
         Ok(changes)
     }))
+}
+
+/// Names the removed queues that a POP group has not finished. The reset of a whole topic moves it there too.
+async fn show_removed_queues(
+    cluster: &Cluster,
+    args: &ResetArgs,
+    brokers: &[BrokerData],
+    changes: &[QueueReset],
+    extent: &mut Extent,
+) -> Result<()> {
+    let report_of = |broker| cluster.admin.group_report(broker, &args.group, Some(&args.topic));
+    for (broker, report) in cluster.ask_all(brokers, report_of).await? {
+        let is_listed = |id| changes.iter().any(|reset| reset.broker == broker && reset.queue == id);
+        let queues = report.topics.iter().filter(|it| it.topic == args.topic).flat_map(|it| &it.queues);
+        for queue in queues.filter(|it| it.is_shared && it.lag() > 0 && !is_listed(it.queue)) {
+            let name = format!("{broker}/{}", queue.queue);
+            let unread = count(queue.lag(), "unread message");
+            note!(cluster, "warning: this also resets the removed queue {name}, which has {unread}");
+            extent.count(name, queue.lag());
+        }
+    }
+    Ok(())
 }
 
 /// Says in what way the members make a plan's numbers inexact. Returns whether they have a filter.

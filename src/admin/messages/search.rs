@@ -53,7 +53,7 @@ pub struct SearchMessages {
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..))]
     read_max: u64,
     /// Begin with the newest messages, and page backwards
-    #[arg(long, conflicts_with_all = ["contains", "read_max"])]
+    #[arg(long, conflicts_with = "contains")]
     pub newest_first: bool,
     /// Only messages after a cursor: the `next` of an earlier page, or its `end` for those that have arrived since
     #[arg(long, value_name = "CURSOR")]
@@ -117,6 +117,16 @@ fn index_of(parts: &[Range], queue: &MessageQueue) -> Option<usize> {
     parts.binary_search_by(|part| part.queue.cmp(queue)).ok()
 }
 
+impl SearchMessages {
+    /// The most offsets of one queue that a page covers. The brokers apply a filter, so what they leave out is not counted
+    /// as it is read.
+    fn span_max(&self, queues: usize) -> i64 {
+        let is_filtered = self.sql.is_some() || self.tag.trim() != "*";
+        let share = (self.read_max / queues.max(1) as u64).max(self.max);
+        i64::try_from(share).ok().filter(|_| is_filtered).unwrap_or(i64::MAX)
+    }
+}
+
 async fn merged(cluster: &Cluster, args: &SearchMessages, parts: &[Range]) -> Result<Merge> {
     Ok(Merge::new(scanner(cluster, &args.topic, &args.tag, args.sql.as_deref()).await?, parts.to_vec()))
 }
@@ -128,7 +138,9 @@ async fn read_forwards(
     parts: &mut [Range],
     found: &mut MessageList,
 ) -> Result<()> {
-    let mut merge = merged(cluster, args, parts).await?;
+    let span = args.span_max(parts.len());
+    let window = |part: &Range| Range { to: part.to.min(part.from.saturating_add(span)), ..part.clone() };
+    let mut merge = merged(cluster, args, &Vec::from_iter(parts.iter().map(window))).await?;
     let deadline = cluster.env.clock.monotonic() + PAGE_TIME;
     let mut read = 0;
     while let Some(message) = merge.next().await? {
@@ -159,7 +171,8 @@ async fn read_backwards(
     parts: &mut [Range],
     found: &mut MessageList,
 ) -> Result<()> {
-    let window = |part: &Range, width: i64| Range { from: part.from.max(part.to - width), ..part.clone() };
+    let span = args.span_max(parts.len());
+    let window = |part: &Range, width: i64| Range { from: part.from.max(part.to - width.min(span)), ..part.clone() };
     let width = i64::try_from(args.max).unwrap_or(i64::MAX);
     let mut windows = Vec::from_iter(parts.iter().map(|part| window(part, width)));
     loop {
@@ -184,8 +197,9 @@ async fn read_backwards(
             cluster.limits.check(bytes)?;
         }
 
-        let is_narrow =
-            |at: &usize| windows[*at].from > parts[*at].from && matches[*at] < args.max && dropped_to[*at].is_none();
+        let is_narrow = |at: &usize| {
+            windows[*at].len() < parts[*at].len().min(span) && matches[*at] < args.max && dropped_to[*at].is_none()
+        };
         let narrow = Vec::from_iter((0..parts.len()).filter(is_narrow));
         if narrow.is_empty() {
             for (at, part) in parts.iter_mut().enumerate() {

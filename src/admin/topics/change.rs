@@ -47,7 +47,7 @@ pub struct CreateTopic {
     /// Ordered topic: give it key queues, which favours order over availability (see `metaq topic order`)
     #[arg(short = 'o', long)]
     pub order: bool,
-    /// Kind of messages (the attribute `message.type`); without one, a topic takes all kinds but `priority` and `lite`
+    /// Kind of messages (the attribute `message.type`); without one, a topic takes `normal`, `delay` and `transaction`
     #[arg(long = "type", value_name = "TYPE", ignore_case = true)]
     pub message_type: Option<MessageType>,
     /// Topic attribute; repeatable. For example, `deduplication.window=600000` drops duplicate sends for ten minutes
@@ -149,7 +149,7 @@ pub enum MessageType {
     Priority,
     /// Messages of lite topics: many small ordered queues, each with a name
     Lite,
-    /// Plain, ordered, delayed and transactional messages
+    /// Plain, delayed and transactional messages, and with key queues ordered ones
     Mixed,
 }
 

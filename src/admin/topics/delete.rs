@@ -91,11 +91,9 @@ impl Contents {
         extent.count("uncounted transactions", transactions.are_unknown.into());
         extent.count(format_args!("{topic} {broker} uncounted"), (!has_all_waiting).into());
         let transactions = transactions.counts.get(&(broker.clone(), topic.to_owned())).copied().unwrap_or(0);
-        for (queue, ends) in &queues {
-            extent.add(format_args!("{topic} {broker}/{}", queue.queue_id), ends.min_offset..ends.max_offset);
-        }
-        extent.count(format_args!("{topic} {broker} waiting"), waiting);
-        extent.count(format_args!("{topic} {broker} transactions"), transactions);
+        // One count, because a waiting message that becomes due only moves into a queue.
+        let ends: i64 = queues.values().map(|ends| ends.max_offset).sum();
+        extent.count(format_args!("{topic} {broker}"), ends + waiting + transactions);
         let messages = queues.values().map(|ends| ends.max_offset - ends.min_offset).sum();
         let queues = queues.len() as i64;
         let row = DeletedQueues { topic: topic.to_owned(), broker, queues, messages, waiting, transactions };

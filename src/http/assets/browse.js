@@ -45,7 +45,10 @@ export function pagedMessages(view, topic, selection) {
 
   return view.panel([h("div", "", table.element, pager)], async (get) => {
     const { cursor, first } = pages[pages.length - 1];
-    const page = await read(get, topic, { ...selection, newestFirst, [newestFirst ? "before" : "after"]: cursor });
+    const readAt = (/** @type {string} */ at) => read(get, topic, { ...selection, newestFirst, [newestFirst ? "before" : "after"]: at });
+    let page = await readAt(cursor);
+    // A rare filter leaves pages without a match.
+    while (!page.messages.length && page.next) page = await readAt(page.next);
     const last = first + page.messages.length;
     shown = pages;
     following = page.next ? { cursor: page.next, first: last } : null;

@@ -41,7 +41,8 @@ function rate(now, before, seconds, way) {
   return sum(now.filter((stats) => way === "out" || stats.id === 0), (stats) => {
     const old = before.find(({ address }) => address === stats.address);
     const count = (stats[`${way}Today`] ?? NaN) - (old?.[`${way}Today`] ?? NaN);
-    if (!before.length || count < 0) return stats[`${way}PerSecond`];
+    // A new master's count jumps once, when it adds the day's earlier messages from its log.
+    if (!before.length || count < 0 || (way === "in" && old?.inToday === 0) || old?.id !== stats.id) return stats[`${way}PerSecond`];
     return count / seconds || 0;
   });
 }
@@ -221,8 +222,7 @@ function bucketTiles(masters) {
   ];
 }
 
-/** Why the counts of today are too low, if they are: each broker counts for itself, in memory, and a master that is replaced
- * starts anew.
+/** Why the count of deliveries is too low, if it is: each broker counts them for itself, in memory.
  * @param {BrokerRow[]} rows */
 function gapOfToday(rows) {
   if (rows.some(({ state }) => state !== "up")) return t("without brokers that are down");
@@ -250,7 +250,8 @@ function summary(rows) {
   const gap = up.length > 0 && gapOfToday(rows);
   return [
     tile("Brokers up", isCounted ? h("b", working < rows.length ? "bad" : "", t("{0} of {1}", working, rows.length)) : "–"),
-    tile("Messages in today", masters.length ? number(sum(masters, (row) => row.inToday ?? 0)) : "–", gap),
+    tile("Messages in today", masters.length ? number(sum(masters, (row) => row.inToday ?? 0)) : "–",
+      rows.some(({ broker }) => !masters.some((master) => master.broker === broker)) && t("without brokers that are down")),
     tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0))), gap),
     tile("Commit logs", known(bytes(sum(logSizes(up), (size) => size)))),
     ...bucketTiles(masters.filter((row) => typeof row.tierBytes === "number")),

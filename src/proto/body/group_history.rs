@@ -56,6 +56,13 @@ pub(crate) struct GroupStart {
     pub ignores_store_times: bool,
 }
 
+impl GroupStart {
+    /// Whether the members named no start at all, as only pull consumers do.
+    pub(crate) fn is_of_pull_consumers(&self) -> bool {
+        self.readers == Readers::Choosing && self.with_young && !self.is_from_oldest
+    }
+}
+
 /// The current [`GroupStart`] of one group in one topic, as it is written to the journal and sent to slaves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default)]

@@ -478,7 +478,7 @@ async fn one_range_is_redelivered_or_dismissed_alone() {
 async fn no_dead_letter_is_redriven_to_members_that_read_no_retries() {
     let server = with_a_miss(Server::start()).await;
     server.done("send %DLQ%g failed --queue 0");
-    server.exits("dlq redrive g --dry-run", 0, "a pull consumer gets no redriven letters");
+    server.exits("dlq redrive g --dry-run", 1, "are pull consumers");
     let client = server.client().await;
     for (consume_type, model, why) in [
         (ConsumeType::ConsumeActively, MessageModel::Clustering, "are pull consumers"),

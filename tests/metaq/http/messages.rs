@@ -151,3 +151,34 @@ fn a_retention_below_the_brokers_is_said_to_have_no_effect() {
     server.exits("topic update T -a reserve.time=2", 0, "keeps messages for 72 h");
     assert!(!server.run("topic update T -a reserve.time=100").says("no effect"));
 }
+
+#[test]
+fn a_page_with_a_rare_filter_is_bounded_and_the_pages_miss_no_match() {
+    let server = Server::with_http(&[]);
+    server.done("topic create Orders -q 1");
+    for line in ["first -t rare", "a b c d e f g h -t usual", "last -t rare"] {
+        server.done(&format!("send Orders {line}"));
+    }
+    for (way, cursor, expected) in [("", "after", ["first", "last"]), ("&newestFirst", "before", ["last", "first"])] {
+        let (mut found, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(at) = next {
+            let page =
+                server.http().data("GET", &format!("/topics/Orders/search?tag=rare&max=2&readMax=3{way}{at}"), "");
+            assert!(page["read"].as_u64() <= Some(3), "{page}");
+            found.extend(page["messages"].as_array().unwrap().iter().map(|message| message["body"].clone()));
+            next = page["next"].as_str().map(|next| format!("&{cursor}={next}"));
+        }
+        assert_eq!(found, expected);
+    }
+}
+
+#[test]
+fn the_messages_of_today_are_counted_over_a_restart() {
+    let folder = tempfile::TempDir::new().unwrap();
+    let server = Server::in_directory(folder.path(), &[]);
+    server.done("send Orders a b c");
+    server.stop();
+    let server = Server::in_directory(folder.path(), &[]);
+    server.done("send Orders d");
+    server.until("cluster stats --format {inToday}", |ran| ran.out.trim() == "4");
+}

@@ -36,7 +36,8 @@ impl Shown<'_> {
     }
 
     fn confirm(&self) -> (u16, Value) {
-        self.ask("confirm", self.report["confirm"].clone())
+        let confirm = || self.ask("confirm", self.report["confirm"].clone());
+        std::iter::repeat_with(confirm).find(|(status, _)| *status != 429).unwrap()
     }
 
     #[track_caller]
@@ -381,4 +382,31 @@ async fn an_undo_goes_back_to_before_the_last_of_two_equal_resets() {
         server.done("group reset g Orders --to begin --yes");
     }
     assert_eq!(server.json("group reset g Orders --undo --yes")[0]["then"], 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_names_the_removed_queues_that_it_moves() {
+    let (server, port) = &shop();
+    server.done("topic update Orders -q 2");
+    server.done("send Orders x y --queue 1");
+    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let consumer = client.simple_consumer("g").subscribe("Orders", "*").start().await.unwrap();
+    consumer.receive(std::time::Duration::from_secs(20)).await.unwrap();
+    server.done("topic update Orders -q 1 --force");
+    plan(port, "POST /groups/g/reset", json!({ "topic": "Orders", "to": "end" }))
+        .says("queue broker-a/1, which has 2")
+        .runs();
+    assert_eq!(server.rows("group list", "{lag}"), "0");
+}
+
+#[test]
+fn a_waiting_message_that_becomes_due_does_not_hold_up_a_deletion() {
+    let (server, port) = &shop();
+    let attempt = || {
+        server.done("send Orders late --delay 1");
+        plan(port, "DELETE /topics/Orders", json!({}))
+    };
+    let shown = std::iter::repeat_with(attempt).find(|it| it.report["data"][0]["waiting"] == 1).unwrap();
+    server.until("message waiting Orders --json", |ran| ran.out.trim() == "[]");
+    shown.runs();
 }

@@ -23,9 +23,9 @@ use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, SharedOffsets, Tables};
 use crate::broker::Effect;
 use crate::broker::admin::last_hour::LastHour;
-use crate::broker::admin::statistics::local_day;
+use crate::broker::admin::statistics::{local_day, midnight};
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
-use crate::env::{Canary, ConnectionId, LogLimit, Pass, offload_if_many, spawn};
+use crate::env::{Canary, ConnectionId, LogLimit, Millis, Pass, offload_if_many, spawn};
 
 /// How often clients whose heartbeats have expired are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
@@ -304,10 +304,26 @@ impl State {
         let node = &self.arguments.node;
         let clock = &node.env.clock;
         let day = local_day(clock.now(), clock.local_offset_seconds());
+        self.inherit_day(midnight(day, clock.local_offset_seconds())).await;
         let now = node.now();
         let Some(rows) = node.statistics.sample_broker(now, day) else { return };
         let sampled = Arc::clone(node);
         offload_if_many(&*node.env.disk, rows, move || sampled.statistics.sample_rows(now)).await;
+    }
+
+    /// A new master counts today's messages in its queues, once, since its counters begin at 0.
+    async fn inherit_day(&self, midnight: Millis) {
+        let FlusherArguments { node, log, tables, .. } = &self.arguments;
+        let Some(own) = tables.is_master().then(|| node.statistics.own_puts_today()).flatten() else { return };
+        let store = Arc::clone(&log.store);
+        let topics = store.topics().into_iter().filter(|topic| !node.statistics.is_system(topic));
+        let ends = Vec::from_iter(topics.flat_map(|topic| store.queues_of(&topic)).map(|queue| (queue.max(), queue)));
+        let stored: u64 = offload_if_many(&*node.env.disk, ends.len(), move || {
+            let first = |queue| store.first_after(queue, midnight.plus(-1), u64::MAX).ok();
+            ends.iter().filter_map(|(end, queue)| end.0.checked_sub(first(queue)?.0)).sum()
+        })
+        .await;
+        node.statistics.inherit(stored.saturating_sub(own));
     }
 
     /// Once a minute, a master adds a sample for the console's charts.

@@ -131,6 +131,8 @@ struct Tables {
     gets: DayTotals,
     /// Messages read from system topics by groups that were deleted since.
     deleted_system_gets: u64,
+    /// The messages that the log got on the day on which this broker became the master, and that it has not counted.
+    inherited_puts: Option<u64>,
     put_latency: History,
     next_sample: Millis,
 }
@@ -169,6 +171,7 @@ impl Statistics {
             puts: DayTotals::default(),
             gets: DayTotals::default(),
             deleted_system_gets: 0,
+            inherited_puts: None,
             put_latency: History::default(),
             next_sample: now.plus(MINUTE_STEP_MS),
         };
@@ -432,6 +435,17 @@ impl Statistics {
         (until(puts, tables.puts), until(gets, tables.gets))
     }
 
+    /// The messages that this broker has counted today; `None` once it has [inherited](Statistics::inherit) the others.
+    pub(crate) fn own_puts_today(&self) -> Option<u64> {
+        let (puts, _) = self.day_totals();
+        self.tables().inherited_puts.is_none().then_some(puts.now - puts.today_morning)
+    }
+
+    /// Adds the messages of today from before a restart or an election.
+    pub(crate) fn inherit(&self, puts: u64) {
+        self.tables().inherited_puts = Some(puts);
+    }
+
     fn tables(&self) -> MutexGuard<'_, Tables> {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -442,6 +456,11 @@ pub fn local_day(wall: Millis, utc_offset_seconds: i32) -> i64 {
     wall.plus(i64::from(utc_offset_seconds) * 1000).0.div_euclid(DAY_MS)
 }
 
+/// When that day began.
+pub(crate) fn midnight(day: i64, utc_offset_seconds: i32) -> Millis {
+    Millis(day * DAY_MS - i64::from(utc_offset_seconds) * 1000)
+}
+
 impl Tables {
     /// Messages stored and read since the start, without system topics. Their counts are subtracted from the
     /// broker-wide totals here, so that sends and pulls need not update a second counter.
@@ -450,7 +469,8 @@ impl Tables {
         let gets = self.groups.values().filter(|group| group.is_system).map(|group| group.counters.gets.sum());
         let puts = puts.sum::<u64>();
         let gets = gets.sum::<u64>() + self.deleted_system_gets;
-        [broker.puts.sum().saturating_sub(puts), broker.gets.sum().saturating_sub(gets)]
+        let inherited = self.inherited_puts.unwrap_or(0);
+        [broker.puts.sum().saturating_sub(puts) + inherited, broker.gets.sum().saturating_sub(gets)]
     }
 
     fn new_day(&mut self, broker: &BrokerCounters, day: i64) {
