@@ -155,7 +155,7 @@ async fn read_forwards(
     }
     for (queue, offset) in merge.positions() {
         if let Some(at) = index_of(parts, queue) {
-            parts[at].from = offset.min(parts[at].to);
+            parts[at].from = offset.min(window(&parts[at]).to);
         }
     }
     Ok(())
