@@ -29,6 +29,10 @@ pub struct Plan<Changes, Done = ()> {
 #[error("the plan is out of date, so nothing was changed")]
 pub struct Outdated;
 
+impl Outdated {
+    pub const HINT: &str = "if clients keep sending, stop them first, or make the topic read-only";
+}
+
 /// Runs the plan that was `shown`. An operation that can leave out what is new does so: see [`Cluster::confirmed`].
 ///
 /// # Errors

@@ -190,7 +190,7 @@ pub(super) fn decode(basic: &str) -> Option<Credentials> {
 }
 
 fn wrong_credentials() -> Problem {
-    Problem::new(StatusCode::UNAUTHORIZED, "the user does not exist, or the secret is wrong")
+    Problem::new(StatusCode::UNAUTHORIZED, "the user does not exist or is disabled, or the secret is wrong")
 }
 
 /// Verifies a new login, and logs the outcome.

@@ -208,14 +208,16 @@ impl Operation {
                     turn.finish(&body);
                     return Ok(success(body));
                 }
-                Err(error) if error.is::<Outdated>() => Outdated.to_string(),
+                Err(error) if error.is::<Outdated>() => {
+                    Problem::new(StatusCode::CONFLICT, Outdated.to_string()).hint(Outdated::HINT)
+                }
                 Err(error) => return Err(error.into()),
             },
             Claim::Busy => return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, BUSY_PLAN)),
-            Claim::Unknown => UNKNOWN_PLAN.to_owned(),
+            Claim::Unknown => Problem::new(StatusCode::CONFLICT, UNKNOWN_PLAN),
         };
         match take(Step::Show)? {
-            (plan, true) => Err(Problem::new(StatusCode::CONFLICT, refusal).with_plan(&plan)),
+            (plan, true) => Err(refusal.with_plan(&plan)),
             (nothing_to_do, false) => Ok(success(nothing_to_do)),
         }
     }

@@ -153,7 +153,12 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     }
     found.sort();
     cluster.name_lost_brokers().await;
+    let down = if found.len() == 0 { cluster.admin.lost_brokers().await.pop_first() } else { None };
     let failure = (found.len() == 0).then(|| {
+        if let Some(down) = down {
+            let what = format!("the brokers that run have no message with key `{}`; {down} is down", args.key);
+            return Failure::not_found(what);
+        }
         Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
             .hint("keys must match exactly; a new message takes a moment to be indexed")
     });

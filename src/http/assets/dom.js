@@ -106,7 +106,9 @@ export function failure(error, retry) {
   if (error instanceof ApiError && error.status === 403 && retry) {
     return h("div", "notice calm", h("div", "", h("strong", "", t("You have no right to see this")), h("p", "", ...prose(error.message))));
   }
-  const message = h("strong", "", ...prose(error instanceof Error ? error.message : String(error)));
+  const said = error instanceof Error ? error.message : String(error);
+  // A sentence that begins with a name, such as `broker-a`, gets no capital.
+  const message = h("strong", /^\S*[-_\d]/.test(said) ? "verbatim" : "", ...prose(said));
   const text = h("div", "", message, ...hints.map((hint) => h("p", "", ...prose(hint))));
   return h("div", { className: "notice bad", role: "alert" }, text, retry && button("Retry", retry));
 }

@@ -204,8 +204,11 @@ function withHealth(registered, checks) {
     if (denied.has(address)) return NO_ACCESS;
     return state !== "up" && onDownHost.has(address) ? "down" : state;
   };
-  const lost = checks.filter((check) =>
-    check.kind === "broker" && isOutage(check) && registered.every(({ address }) => address !== check.address));
+  // A replica group whose members have all unregistered has only a check of its own.
+  const isLost = (/** @type {Check} */ { kind, name, address }) => (kind === "broker"
+    ? registered.every((row) => row.address !== address)
+    : kind === "replicas" && !checks.some((check) => check.kind === "broker" && check.name === name));
+  const lost = checks.filter((check) => isOutage(check) && isLost(check));
   return [
     ...registered.map((row) => ({ ...row, state: stateOf(row), isFailing: failed.has(row.address), mayAct })),
     ...lost.map(({ name, address }) => ({ broker: name ?? address, address, state: "down" })),
@@ -247,11 +250,11 @@ function summary(rows) {
   const isCounted = rows.length > 0 && rows.every(({ state }) => state !== NO_ACCESS);
   const known = (/** @type {string} */ text) => (up.length ? text : "–");
   const working = up.filter((row) => !row.isFailing).length;
-  const gap = up.length > 0 && gapOfToday(rows);
+  const gap = isCounted && up.length > 0 && gapOfToday(rows);
   return [
     tile("Brokers up", isCounted ? h("b", working < rows.length ? "bad" : "", t("{0} of {1}", working, rows.length)) : "–"),
     tile("Messages in today", masters.length ? number(sum(masters, (row) => row.inToday ?? 0)) : "–",
-      rows.some(({ broker }) => !masters.some((master) => master.broker === broker)) && t("without brokers that are down")),
+      isCounted && rows.some(({ broker }) => !masters.some((master) => master.broker === broker)) && t("without brokers that are down")),
     tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0))), gap),
     tile("Commit logs", known(bytes(sum(logSizes(up), (size) => size)))),
     ...bucketTiles(masters.filter((row) => typeof row.tierBytes === "number")),

@@ -75,7 +75,9 @@ function edit(broker, setting, done) {
   ]);
   const entry = field("New value", next);
   if (unit) entry.append(h("small", "", t("Unit: {0}", t(unit))));
-  ask(t("Change {0}", key), [meaningOf(setting), known, entry], "Save", () => save(broker.address, `${key}=${next.value}`, done));
+  const everywhere = input({ type: "checkbox" });
+  ask(t("Change {0}", key), [meaningOf(setting), known, entry, field("At all brokers", everywhere)], "Save", () =>
+    save(everywhere.checked ? "all" : broker.address, `${key}=${next.value}`, done));
 }
 
 /** @param {Broker} broker @param {boolean} isDrained @param {() => void} done */

@@ -49,12 +49,16 @@ function replaceSecret(user, done) {
 }
 
 /** @param {string} user @param {"Disable" | "Enable"} verb @param {() => void} done */
-function setStatus(user, verb, done) {
+async function setStatus(user, verb, done) {
+  /** @type {{broker: string, master: string | null}[]} */
+  const groups = await call("GET", "/replica-groups").then(({ data }) => data, () => []);
+  const down = groups.filter(({ master }) => !master).map(({ broker }) => broker).join(", ");
+  const gap = down && warning(t("{0} is down. Without automatic failover it misses this change, so repeat it when it is back.", down));
   const effect = verb === "Disable"
     ? t("{0} will be refused at once, also on open connections. It keeps its secret and its rights.", user)
     : t("{0} will be served again, with its secret and its rights.", user);
   const run = () => change("PATCH", path`/users/${user}`, { status: verb.toLowerCase() }).then(done);
-  ask(t("{0}?", t(verb)), [h("p", "", effect)], verb, run, verb === "Disable");
+  ask(t("{0}?", t(verb)), [h("p", "", effect), gap], verb, run, verb === "Disable");
 }
 
 /** @param {string} user @param {() => void} done */

@@ -182,6 +182,7 @@ export const TEXTS = new Map([
   ["Messages", "消息"],
   ["Messages in today", "今日写入"],
   ["without brokers that are down", "不含已宕机的 Broker"],
+  ["At all brokers", "应用到所有 Broker"],
   ["complete since {0}", "{0} 起为完整计数"],
   ["Messages out today", "今日读取"],
   ["Messages per second", "每秒消息数"],

@@ -63,7 +63,10 @@ impl ConfirmArgs {
                 return Ok(None);
             }
             match confirm(cluster, Arc::new(extent), plan_at).await {
-                Err(error) if error.is::<Outdated>() => tell!("warning: {error}; this is the new one"),
+                Err(error) if error.is::<Outdated>() => {
+                    tell!("warning: {error}; the new one follows");
+                    tell!("hint: {}", Outdated::HINT);
+                }
                 outcome => return outcome.map(Some),
             }
         }
