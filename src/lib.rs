@@ -22,61 +22,90 @@
 //!
 //! With `default-features = false, features = ["client"]` the crate leaves out the command line.
 //!
-//! The supporting modules are:
-//!
-//! - [`mod@env`]: the clock, network, disk and randomness that clients and servers run on, real or simulated.
-//! - [`config`]: the settings of brokers and NameServers, under RocketMQ's keys.
-//! - [`proto`]: RocketMQ's wire and record formats.
-//! - [`audit`]: checks recorded client histories against the delivery guarantees.
-//!
-//! The servers' internals are hidden from this documentation. To read them, start with DESIGN.md in the repository,
-//! then `src/actors/mod.rs`.
+//! Everything else is private. To read the servers, start with DESIGN.md in the repository, then `src/actors/mod.rs`.
 
-// The modules are in layers: each uses only those above it. tests/tidy.rs checks that.
+// Only the product's own build can tell that an item is unused: every other one lacks some of its callers.
+#![cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, unused_macros))]
+
+// The modules are in layers: each uses only those above it. tests/tidy.rs checks that. The feature `internals` opens
+// some of them to the simulator, the tests, the benchmarks and the fuzz targets.
 mod maps;
 #[warn(missing_docs)]
 pub mod env;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
 pub mod proto;
-#[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]
-#[warn(missing_docs)]
+#[cfg(not(feature = "internals"))]
+mod proto;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
 pub mod config;
-#[cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, reason = "some items serve only the command line"))]
+#[cfg(not(feature = "internals"))]
+mod config;
 mod access;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod store;
+#[cfg(not(feature = "internals"))]
+mod store;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod nameserver;
+#[cfg(not(feature = "internals"))]
+mod nameserver;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod controller;
+#[cfg(not(feature = "internals"))]
+mod controller;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod broker;
+#[cfg(not(feature = "internals"))]
+mod broker;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod ha;
+#[cfg(not(feature = "internals"))]
+mod ha;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
+pub mod net;
+#[cfg(not(feature = "internals"))]
 mod net;
+#[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod actors;
+#[cfg(not(feature = "internals"))]
+mod actors;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
+pub mod ops;
+#[cfg(not(feature = "internals"))]
 mod ops;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
+pub mod frontend;
+#[cfg(not(feature = "internals"))]
 mod frontend;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
+pub mod server;
+#[cfg(not(feature = "internals"))]
 mod server;
+#[cfg(feature = "internals")]
+#[doc(hidden)]
 pub mod audit;
-#[cfg_attr(
-    not(feature = "tokio"),
-    allow(dead_code, unused_imports, reason = "some private items serve only the command line")
-)]
+#[cfg(not(feature = "internals"))]
+mod audit;
 #[warn(missing_docs)]
 pub mod client;
 #[cfg(feature = "operations")]
-#[cfg_attr(
-    not(feature = "tokio"),
-    allow(dead_code, unused_imports, reason = "the simulator runs only some operations")
-)]
 mod admin;
 #[cfg(feature = "tokio")]
 mod http;
 #[cfg(feature = "tokio")]
-#[doc(hidden)]
-pub mod cli;
-mod compat;
+mod cli;
 #[cfg(any(test, fuzzing))]
 #[cfg(feature = "tokio")]
 pub mod fuzzing;
@@ -85,19 +114,7 @@ mod sync;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
 pub use admin::simulated;
+#[cfg(feature = "tokio")]
+#[doc(hidden)]
+pub use cli::main;
 pub use server::Embedded;
-#[cfg(feature = "sim")]
-#[doc(hidden)]
-pub use server::HealthProbe;
-#[doc(hidden)]
-pub use server::PopProbe;
-#[cfg(feature = "sim")]
-#[doc(hidden)]
-pub use server::restore::{Backups, FoundBackup};
-#[cfg(feature = "sim")]
-#[doc(hidden)]
-pub use server::{
-    node::{StoresOpening, start_nameserver},
-    recovery::{FoundStore, Recovery},
-    standby::{SettingsOf, Standby, StandbyFailure, StandbySetup},
-};

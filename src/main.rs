@@ -1,5 +1,5 @@
 //! The one binary: `metaq <command>`.
 
 fn main() -> std::process::ExitCode {
-    metaq::cli::main()
+    metaq::main()
 }

@@ -34,7 +34,6 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("admin", [&server[..], &["client"]].concat()),
         ("http", [&server[..], &["client", "admin"]].concat()),
         ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),
-        ("compat", server.to_vec()),
         ("fuzzing", [&server[..], &["client", "admin"]].concat()),
     ]);
     allowed
@@ -186,10 +185,9 @@ impl Source {
         self.name.trim_end_matches(".rs").trim_end_matches("/mod").split('/').map(str::to_owned).collect()
     }
 
-    /// Everything that it names by `crate::` or `super::`, as paths from the crate's root. Re-exports of `compat` are left out.
+    /// Everything that it names by `crate::` or `super::`, as paths from the crate's root.
     fn paths(&self) -> Vec<Vec<String>> {
-        let lines =
-            shipped_lines(&self.text).map(|(_, line)| line).filter(|line| !line.starts_with("pub use crate::compat::"));
+        let lines = shipped_lines(&self.text).map(|(_, line)| line);
         let code = lines.collect::<Vec<_>>().join("\n");
         let mut paths = Vec::new();
         for (at, _) in code.match_indices("crate::").chain(code.match_indices("super::")) {
@@ -214,12 +212,7 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
             continue;
         };
         let mut found = |what: &str| findings.push(format!("src/{}: `{}`: {what}", source.name, path.join("::")));
-        let is_facade = source.name == "server/broker.rs" && path == ["compat", "Shared"];
-        if module != used
-            && allowed.contains_key(used)
-            && allowed.get(module).is_some_and(|may| !may.contains(&used))
-            && !is_facade
-        {
+        if module != used && allowed.contains_key(used) && allowed.get(module).is_some_and(|may| !may.contains(&used)) {
             found(&format!("`{module}` may not use `{used}`"));
         }
         let folder = |path: &[String]| CLI_FOLDERS.iter().position(|it| path.len() > 1 && path[..2] == ["cli", it]);
@@ -312,7 +305,7 @@ fn check_error_texts(source: &Source, findings: &mut Vec<String>) {
     }
 }
 
-/// Import circles between actors, and uses of the old paths that `compat` adds below `actors`.
+/// Import circles between actors.
 fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
     let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for source in sources {
@@ -321,13 +314,6 @@ fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
                 source.paths().iter().filter_map(|path| actor_of(path)).filter(|it| *it != actor).collect::<Vec<_>>();
             uses.entry(actor).or_default().extend(others);
         }
-    }
-    for source in sources.iter().filter(|source| !source.name.starts_with("compat")) {
-        let old =
-            source.paths().into_iter().filter(|path| actor_of(path).is_some_and(|actor| !uses.contains_key(&actor)));
-        findings.extend(
-            old.map(|path| format!("src/{}: `{}` is a released path: use today's", source.name, path.join("::"))),
-        );
     }
     // Take away what uses nothing that is left, or is used by nothing that is left. Circles remain.
     while let Some(free) = uses
@@ -403,8 +389,6 @@ fn each_way_to_leave_the_plan_is_seen() {
     seen(&[("frontend/grpc/receive/rules/a.rs", "use crate::net::Charge;")], "rules do no I/O");
     seen(&[("ops/a.rs", "use crate::proto::{body::X, remoting::Response};")], "no wire type");
     seen(&[("ops/a/b.rs", "use super::super::super::frontend::Backend;")], "may not use `frontend`");
-    seen(&[("ops/a.rs", "use crate::compat::Shared;")], "may not use `compat`");
-    seen(&[("ops/a.rs", "use crate::actors::broker::shared::Shared;")], "released path");
     seen(&[("cli/support/a.rs", "use crate::cli::commands::topic;")], "only the folders before it");
     seen(&[("cli/serve/a.rs", "use crate::cli::Cli;")], "only the folders before it");
     seen(&[("http/a.rs", "use crate::cli::support::output::say;")], "may not use `cli`");

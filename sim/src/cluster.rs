@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{Either, select};
-use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
@@ -18,6 +17,7 @@ use metaq::env::{Env, OpenMode};
 use metaq::proto::body::BrokerData;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{Command, request, response};
+use metaq::server::BrokerHandle;
 
 use crate::checkers::Violation;
 use crate::client::{ClientError, Consumer, Remote, Routes};
@@ -27,12 +27,9 @@ use crate::inspect::{Masters, Seeker};
 use crate::plan::{EXTRA_KEYS, Plan, broker_name};
 use crate::replicas::quorum::QuorumWatch;
 use crate::trace::What;
+use crate::well_known::{AUDITORS, BROKER_PORT, GRPC_PORT, NAMESERVER_PORT, QUEUES, STORE, TOPIC};
 use crate::world::{NodeId, World};
 use crate::{security, sometimes};
-
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::well_known::{AUDITORS, BROKER_PORT, GROUP, GRPC_PORT, HA_PORT, NAMESERVER_PORT, QUEUES, STORE, TOPIC};
 
 /// The broker id that the first demoted master gets when it returns as a slave.
 const OLD_MASTER_ID: u64 = 9;

@@ -14,12 +14,9 @@ use crate::plan::{Client, Expect, Layout, Plan, Send, SendMode, Timed};
 use crate::random::Stream;
 use crate::security::Security;
 use crate::settings::DRAWN;
+use crate::settings::is_drawn;
 use crate::triggers::{Moment, Trigger};
 use crate::workload::generated::Choice;
-
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::settings::{is_drawn, usual_settings};
 
 /// A builder for a [`Plan`]. A scenario first declares the machines, then the clients' work, then the faults.
 pub struct Draft {

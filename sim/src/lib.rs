@@ -22,6 +22,7 @@ pub mod bounds;
 mod bucket;
 pub mod campaign;
 pub mod canaries;
+pub mod checkers;
 pub mod children;
 pub mod client;
 pub mod clock;
@@ -83,8 +84,4 @@ pub mod why;
 pub mod workload;
 pub mod world;
 
-pub use metaq::audit::{checkers, model};
-
-// Released names of two modules.
-#[doc(hidden)]
-pub use crate::{children as sweep, determinism as audit};
+pub use metaq::audit::model;

@@ -25,14 +25,11 @@ pub(crate) use self::script::{Phase, Step};
 pub use self::work::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
 use crate::faults::{Fault, Harm, ProcessFault, Roster, role};
 use crate::interruptions::Interruptions;
+use crate::net::Quality;
 use crate::security::Security;
 use crate::settings::usual_settings;
 use crate::thresholds::Thresholds;
 use crate::triggers::Trigger;
-
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::net::Quality;
 
 /// The setting for how many hours a broker keeps its record of administrative changes.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";

@@ -18,18 +18,13 @@ use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{Cluster, Slave};
 use crate::commit_log::{Segments, files_on};
+use crate::disk::disk_of;
 use crate::history::Message;
 use crate::inspect::same_log;
 use crate::payload::message_of;
 use crate::trace::What;
 use crate::well_known::{BROKER_PORT, HA_PORT, STORE};
 use crate::world::{NodeId, World};
-
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::commit_log::log_length;
-#[doc(hidden)]
-pub use crate::disk::disk_of;
 
 /// How often the simulated operator checks the slaves.
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);

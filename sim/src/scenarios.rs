@@ -8,11 +8,8 @@ use futures::future::{FutureExt, LocalBoxFuture};
 use crate::draft::Draft;
 use crate::plan::Plan;
 use crate::stage;
+use crate::world::Verdict;
 use crate::world::World;
-
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::world::Verdict;
 
 #[path = "../scenarios/broker_death.rs"]
 mod broker_death;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use metaq::config::broker::BrokerSettings;
-use metaq::{Standby, StandbySetup};
+use metaq::server::standby::Standby;
+use metaq::server::standby::StandbySetup;
 
 use crate::net::LinkSettings;
 use crate::plan::Plan;

@@ -87,7 +87,6 @@ pub struct MaintenanceArguments {
     pub clean_every: Duration,
 }
 
-#[doc(hidden)]
 pub struct State {
     arguments: MaintenanceArguments,
     queued: Arc<AtomicBool>,

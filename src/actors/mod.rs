@@ -31,8 +31,6 @@
 //! | `PopJournal` | `actors/broker/pop_journal/` | stores and replays the state of POP consumers |
 //! | `NeighboursActor` | `frontend/neighbours/` | at a master, catches up with the other replica groups |
 //! | `TierActor` | `actors/broker/tier/` | uploads the log to object storage, and keeps the catalog |
-//!
-//! `BrokerActor` in `compat/` only keeps a released API working. A server runs `Broker`.
 
 pub(crate) mod address;
 pub mod broker;
@@ -46,9 +44,7 @@ pub mod log_writer;
 pub mod nameserver;
 pub(crate) mod offloaded;
 pub(crate) mod overrides;
-mod saved;
+pub mod saved;
 pub(crate) mod security;
 pub mod settings_file;
 pub(crate) mod state;
-
-pub use crate::compat::actors::*;

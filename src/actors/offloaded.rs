@@ -7,7 +7,6 @@ use crate::env::{BoxFuture, Disk, offload};
 const IS_BACK: &str = "an actor ends if its work is dropped or panics";
 
 /// An actor's state, which moves to a blocking thread for one message and returns before the next.
-#[doc(hidden)]
 pub struct Offloaded<S> {
     disk: Arc<dyn Disk>,
     state: Option<Box<S>>,

@@ -28,7 +28,6 @@ impl Overrides {
     }
 
     /// The path of the overrides file, which need not exist.
-    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line loads settings"))]
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

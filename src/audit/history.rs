@@ -147,6 +147,14 @@ pub enum Event {
 }
 
 impl Event {
+    /// The place and the number of a message that was found at the end of the run.
+    pub fn found(&self) -> Option<(&Place, Message)> {
+        match self {
+            Event::Found(message, place) => Some((place, *message)),
+            _ => None,
+        }
+    }
+
     /// The message that the event is about. `None` for events without one, and for those of timed messages and recalls.
     pub fn message(&self) -> Option<Message> {
         // Reuses `message_mut`, so that there is only one list of variants to maintain.

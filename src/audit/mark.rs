@@ -24,9 +24,6 @@ pub struct Fingerprint {
     pub checksum: u32,
 }
 
-/// The former name of [`Fingerprint`], kept because it is part of the released API.
-pub type Mark = Fingerprint;
-
 /// The number of the `count`-th message of a recorder.
 pub fn number(recorder: u32, count: u32) -> Message {
     u64::from(recorder) << 32 | u64::from(count)

@@ -10,7 +10,7 @@
 //!
 //! The simulator records a history in every run and judges it with these checkers. They need nothing but the history,
 //! so they work on real clusters as well. To check a new guarantee, add its events to [`history`] and a checker to
-//! [`checkers`], with histories that it must reject and histories that it must accept.
+//! [`checkers`], or to the simulator's if no client can record them, with histories that it must reject and histories that it must accept.
 
 pub mod checkers;
 pub mod file;

@@ -27,9 +27,7 @@ use self::serve::temporary::TemporaryArgs;
 use self::serve::up::{MoreUpArgs, up};
 use self::serve::{console, secure};
 use self::support::output::{self, tell};
-pub use self::support::{EXIT_BUG, EXIT_REFUSED, EXIT_UNREACHABLE, EXIT_USAGE};
 use crate::admin::failure;
-pub use crate::admin::failure::UsageError;
 use crate::env::real::process::end_at_stop_signals_as_init;
 use crate::http::HttpArgs;
 

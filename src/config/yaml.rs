@@ -281,7 +281,6 @@ fn expectation(cause: &Error) -> Option<&str> {
 }
 
 /// One parser event: a value, or the start or end of a list or mapping.
-#[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "only a definition looks for a key's line"))]
 struct Step {
     place: Place,
     /// The number of open lists and mappings after this event.

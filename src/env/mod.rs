@@ -39,59 +39,62 @@ pub(crate) mod trouble;
 
 use std::sync::Arc;
 
-#[cfg(feature = "sim")]
-pub use bucket::{Bucket, BucketCall, BucketError, Listed};
-#[cfg(not(feature = "sim"))]
-pub(crate) use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
-pub use clock::{Clock, Millis};
 pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
-pub use disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub(crate) use disk::{MANY_ROWS, offload, offload_if_many};
 pub(crate) use failures::Failures;
-pub use faults::Faults;
-#[doc(hidden)]
-pub use faults::{BuggifySite, Canaries, Canary};
 pub(crate) use file_cache::{FileCache, FileKey};
-pub use futures::future::BoxFuture;
-pub use identity::Credentials;
 pub(crate) use identity::{Identity, OnBehalf, Secret};
-#[cfg(feature = "sim")]
-pub use invariants::mute_invariants;
 pub(crate) use invariants::{are_invariants_muted, debug_invariant, invariant};
-pub use log_limit::{LogLimit, Pass};
-#[doc(hidden)]
-pub use marks::{MARKS, is_listed, listen, reached};
 pub(crate) use names::name_and_port;
-pub use net::{ConnectionId, Executor, Listener, Net, Stream};
-#[cfg(feature = "sim")]
-pub use points::Point;
-#[cfg(not(feature = "sim"))]
-pub(crate) use points::Point;
 pub(crate) use points::pause_point;
 pub(crate) use published::{Changes, Published, Subscriber};
 pub(crate) use retry::Retry;
-pub use rng::Rng;
 pub(crate) use shared_name::{Pinned, only_name};
 pub(crate) use slow_syncs::{SlowSync, SlowSyncs};
 pub(crate) use supervision::{StartError, TaskScope, catch_panic, isolate_connection, spawn_actor};
 pub(crate) use task::spawn;
-#[cfg(feature = "sim")]
-pub use thresholds::Threshold;
-#[cfg(not(feature = "sim"))]
-pub(crate) use thresholds::Threshold;
+
+pub use clock::Millis;
+#[cfg(feature = "internals")]
+pub use internals::*;
+#[cfg(not(feature = "internals"))]
+pub(crate) use internals::*;
+
+/// What the simulator and the tests implement or call, and no program does.
+mod internals {
+    pub use super::bucket::{Bucket, BucketCall, BucketError, Listed};
+    pub use super::clock::Clock;
+    pub use super::disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
+    pub use super::faults::Faults;
+    pub use super::faults::{BuggifySite, Canaries, Canary};
+    pub use super::identity::Credentials;
+    #[cfg(feature = "sim")]
+    pub use super::invariants::mute_invariants;
+    pub use super::log_limit::{LogLimit, Pass};
+    pub use super::marks::{MARKS, is_listed, listen, reached};
+    pub use super::net::{ConnectionId, Executor, Listener, Net, Stream};
+    pub use super::points::Point;
+    pub use super::rng::Rng;
+    pub use super::thresholds::Threshold;
+    pub use futures::future::BoxFuture;
+}
 
 /// One node's access to the operating system, real or simulated. Cheap to clone.
 #[derive(Clone)]
 pub struct Env {
     /// The node's clocks and timers.
+    #[doc(hidden)]
     pub clock: Arc<dyn Clock>,
     /// The node's network.
+    #[doc(hidden)]
     pub net: Arc<dyn Net>,
     /// The node's file system.
+    #[doc(hidden)]
     pub disk: Arc<dyn Disk>,
     /// The node's source of random numbers.
+    #[doc(hidden)]
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
     /// A simulated bucket, used instead of the S3 server that `tieredStoreUrl` names.

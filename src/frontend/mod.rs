@@ -44,20 +44,20 @@ const NAMESPACE_EVERY: Duration = Duration::from_secs(3_600);
 struct ForeignNamespace(String);
 
 /// All parts of a broker that a front end uses. The front end passes each operation only the parts that it needs.
-pub(crate) struct Backend {
+pub struct Backend {
     pub node: Arc<Node>,
     pub log: Arc<Log>,
     pub tables: Arc<Tables>,
     pub replication: Arc<Replication>,
-    pub peers: Peers,
+    pub(crate) peers: Peers,
     pub long_polls: LongPolls,
-    pub routes: Routes,
+    pub(crate) routes: Routes,
     pub half_messages: Arc<HalfMessages>,
     pub timer: Arc<TimerStatus>,
-    pub transactions: TransactionHandle,
-    pub maintenance: MaintenanceHandle,
-    pub tier: TierHandle,
-    pub role: RoleHandle,
+    pub(crate) transactions: TransactionHandle,
+    pub(crate) maintenance: MaintenanceHandle,
+    pub(crate) tier: TierHandle,
+    pub(crate) role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
     reply_links: remoting::ReplyLinks,
@@ -157,8 +157,18 @@ impl Backend {
         Err(refusal)
     }
 
+    /// Makes this slave the master, as `metaq broker promote` does.
+    #[cfg(feature = "internals")]
+    pub async fn promote(
+        &self,
+        despite_master: bool,
+        despite_others: bool,
+    ) -> Result<crate::actors::broker::handle::Promoted, String> {
+        self.role.promote(despite_master, despite_others).await.map_err(|error| error.to_string())
+    }
+
     /// The remoting connections by id.
-    pub(crate) fn connections(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
+    pub fn connections(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
         self.remoting.all()
     }
 }

@@ -15,7 +15,6 @@ pub(crate) mod pace;
 pub mod part_buffer;
 pub mod replicas;
 mod slowness;
-#[cfg_attr(not(feature = "operations"), allow(dead_code, reason = "only that feature runs a standby"))]
 pub(crate) mod standby;
 pub(crate) mod succession;
 #[cfg(test)]

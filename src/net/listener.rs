@@ -141,7 +141,6 @@ impl<S> Default for ListenerActor<S> {
     }
 }
 
-#[doc(hidden)]
 pub struct Arguments<S> {
     env: Env,
     listener: Box<dyn Listener>,
@@ -150,7 +149,6 @@ pub struct Arguments<S> {
     budget: Arc<Budget>,
 }
 
-#[doc(hidden)]
 pub struct State<S> {
     env: Env,
     service: Arc<S>,

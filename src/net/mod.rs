@@ -60,19 +60,16 @@ pub trait Service: Send + Sync + 'static {
     }
 
     /// The memory that all listeners of this service share. Without one, each listener has its own with default bounds.
-    #[doc(hidden)]
     fn budget(&self) -> Option<Arc<Budget>> {
         None
     }
 
     /// The threads that run the sessions. Without any, they run on the listener's thread.
-    #[doc(hidden)]
     fn threads(&self) -> Option<&SessionThreads> {
         None
     }
 
     /// Handles PROXY headers and TLS for the connections. Without one, they are plain TCP.
-    #[doc(hidden)]
     fn entrance(&self) -> Option<&Arc<Entrance>> {
         None
     }
@@ -81,11 +78,9 @@ pub trait Service: Send + Sync + 'static {
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;
 
     /// Follows [`Service::connected`], for a service that needs more than the peer's address.
-    #[doc(hidden)]
     fn inspect_stream(&self, _connection: &mut Self::Connection, _stream: &dyn Stream) {}
 
     /// `false` pauses reading from the peer. It is checked again after each [`Service::answer`].
-    #[doc(hidden)]
     fn takes_requests(&self, _connection: &Self::Connection) -> bool {
         true
     }

@@ -5,7 +5,7 @@
 //! [`BrokerError`]. It names no frame, header or response, and it holds no lock while it waits.
 
 pub(crate) mod access;
-pub(crate) mod admin;
+pub mod admin;
 pub(crate) mod assignment;
 mod dead_letter;
 pub(crate) mod group_start;

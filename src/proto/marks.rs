@@ -137,9 +137,6 @@ pub struct PendingChange {
     pub(crate) kept: KeptFields,
 }
 
-/// The released name of [`PendingChange`].
-pub type Mark = PendingChange;
-
 impl PendingChange {
     /// Whether the row must be copied from one of the holders.
     pub(crate) fn copies(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -17,7 +17,6 @@ use super::security;
 use super::settings::at_start;
 use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
-use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::Backend;
@@ -27,7 +26,6 @@ use crate::proto::controller::Group;
 /// A running broker.
 pub struct BrokerHandle {
     runs: Arc<Runs>,
-    facades: Facades,
     tasks: TaskScope,
 }
 
@@ -53,7 +51,6 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// If the broker cannot start. The error names the cause.
-    #[doc(hidden)]
     pub async fn start_with_grpc(
         env: &Env,
         settings: BrokerSettings,
@@ -137,11 +134,7 @@ impl BrokerHandle {
         let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;
         run.announce(file).await?;
-        Ok(BrokerHandle {
-            runs: Runs::new(setup, front, run),
-            facades: Facades::default(),
-            tasks: TaskScope::current(),
-        })
+        Ok(BrokerHandle { runs: Runs::new(setup, front, run), tasks: TaskScope::current() })
     }
 
     /// The broker's listen address.
@@ -198,7 +191,6 @@ impl BrokerHandle {
     }
 
     /// The broker's state in its replica group; `None` without failover.
-    #[doc(hidden)]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         let standing = self.runs.setup.failover.as_ref()?.standing();
         let run = self.runs.current_run();
@@ -209,10 +201,9 @@ impl BrokerHandle {
         Some(FailoverStatus { standing, counted: ha.quorum().counted(), epochs: ha.epochs(), end, confirmed })
     }
 
-    /// The broker's whole state behind one facade. With failover, the facade is current until the broker reopens its
-    /// store, and stays in memory as long as this handle.
-    pub fn shared(&self) -> &Arc<Shared> {
-        self.facades.for_run(&self.runs.current_run())
+    /// The broker's parts. With failover, they are current until it reopens its store.
+    pub fn backend(&self) -> Arc<Backend> {
+        Arc::clone(&self.runs.current_run().backend)
     }
 
     /// The controllers' refusal of this broker, if that is why it has [failed](BrokerHandle::failed).
@@ -246,32 +237,5 @@ impl BrokerHandle {
     /// If something could not be saved. The next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
         self.tasks.run(&*self.runs.setup.env.clock, Box::pin(self.runs.stop(limit))).await?
-    }
-}
-
-impl BrokerHandle {
-    pub(super) fn backend(&self) -> Arc<Backend> {
-        Arc::clone(&self.runs.current_run().backend)
-    }
-}
-
-/// Keeps alive the values that [`BrokerHandle::shared`] has returned by reference. This linked list has one entry for
-/// each [`Run`] in which that method was called.
-#[derive(Default)]
-struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
-
-impl Facades {
-    fn for_run(&self, run: &Run) -> &Arc<Shared> {
-        let mut list = self;
-        let run_incarnation = run.backend.node.incarnation;
-        loop {
-            let new =
-                || (run_incarnation, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
-            let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));
-            if *incarnation == run_incarnation {
-                return facade;
-            }
-            list = later;
-        }
     }
 }

@@ -35,7 +35,6 @@ impl OwnHosts {
 
     /// The wildcard address for a broker that is given none: `[::]`, which serves both families, if it advertises IPv6,
     /// and otherwise `0.0.0.0`.
-    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line chooses an address"))]
     pub(crate) fn wildcard(&self, env: &Env) -> IpAddr {
         let for_clients = self.for_clients.unwrap_or_else(|| env.net.own_address());
         if for_clients.is_ipv6() || self.for_slaves.is_some_and(|ip| ip.is_ipv6()) {

@@ -8,20 +8,21 @@ mod identity;
 mod membership;
 mod modules;
 #[cfg(feature = "operations")]
-pub(crate) mod node;
+pub mod node;
 mod opening;
+#[cfg(feature = "sim")]
 mod probe;
 #[cfg(feature = "operations")]
-pub(crate) mod recovery;
+pub mod recovery;
 pub(crate) mod replication;
 #[cfg(feature = "operations")]
-pub(crate) mod restore;
+pub mod restore;
 mod run;
 mod runs;
 mod security;
 mod settings;
 #[cfg(feature = "operations")]
-pub(crate) mod standby;
+pub mod standby;
 pub(crate) mod store_name;
 mod tier;
 
@@ -32,8 +33,7 @@ pub(crate) use identity::OwnHosts;
 #[cfg(feature = "tokio")]
 pub(crate) use membership::check_history;
 #[cfg(feature = "sim")]
-pub use probe::HealthProbe;
-pub use probe::PopProbe;
+pub use probe::{HealthProbe, PopProbe};
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;
 #[cfg(feature = "operations")]

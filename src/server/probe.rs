@@ -11,13 +11,11 @@ use std::sync::atomic::Ordering;
 pub struct PopProbe(Watched);
 
 impl BrokerHandle {
-    #[doc(hidden)]
     pub fn pop_probe(&self) -> PopProbe {
         PopProbe(self.watched())
     }
 
     /// Whether `/masterz` would pass.
-    #[cfg(feature = "sim")]
     pub fn passes_master_probe(&self) -> impl std::future::Future<Output = bool> + use<> {
         use crate::actors::broker::role::serving::check_master;
         let broker = self.backend();
@@ -25,25 +23,21 @@ impl BrokerHandle {
     }
 
     /// The newest version of its replica group that the broker has received from a controller, even if not yet applied.
-    #[cfg(feature = "sim")]
     pub fn heard_version(&self) -> Option<u64> {
         let group = self.backend().node.failover.as_ref()?.group();
         group.map(|group| group.version)
     }
 
     /// A handle that answers a load balancer's health checks for this broker, also after it has reopened its store.
-    #[cfg(feature = "sim")]
     pub fn health_probe(&self) -> HealthProbe {
         HealthProbe(self.watched())
     }
 }
 
 /// Responds to a load balancer's checks without keeping the broker alive.
-#[cfg(feature = "sim")]
 #[derive(Clone)]
 pub struct HealthProbe(Watched);
 
-#[cfg(feature = "sim")]
 impl HealthProbe {
     /// Whether `/masterz` would pass for this broker's group, or with `is_for_any`, its part of `/masterz?any`.
     pub async fn is_master(&self, from: std::net::IpAddr, is_for_any: bool) -> bool {

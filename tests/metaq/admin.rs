@@ -1,25 +1,25 @@
 //! Answers to tools, from real tables and a real store.
 
-use metaq::broker::admin::progress::{self, Wanted};
-use metaq::broker::admin::queues::{EntryQuery, asked_subscription, entries};
-use metaq::broker::admin::runtime::{
-    Copies, Copy, DelayProgress, RuntimeFacts, TimerFacts, broker_config, runtime_info, stats_data,
-};
+use metaq::broker::BrokerError;
+use metaq::broker::admin::facts::{DelayProgress, TimerFacts};
+use metaq::broker::admin::health::Health;
 use metaq::broker::admin::statistics::Statistics;
-use metaq::broker::admin::{Answer, clients, offsets, topics};
 use metaq::broker::clients::{Clients, Connection, Registration};
 use metaq::broker::offsets::{OffsetTable, PullStep, Who};
 use metaq::broker::topics::{TopicRules, TopicTable};
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{ConnectionId, Millis, Space};
-use metaq::proto::body::{
-    ConsumeStats, ConsumerData, DataVersion, KvTable, TopicConfig, TopicConfigSerializeWrapper, from_slice,
-};
+use metaq::ops::admin::progress::{self, Wanted};
+use metaq::ops::admin::queues::{EntryQuery, asked_subscription, entries};
+use metaq::ops::admin::runtime::{Copies, Copy, RuntimeFacts, runtime_info};
+use metaq::ops::admin::{clients, offsets, topics};
+use metaq::proto::body::{ConsumeStats, ConsumerData, TopicConfig, TopicConfigSerializeWrapper, from_slice, to_vec};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::message::hash::java_hash;
 use metaq::proto::message::system::BootOptions;
-use metaq::proto::remoting::{Language, response};
+use metaq::proto::remoting::{Command, Language, request, response};
 use metaq::store::FlushMode;
+use serde::Serialize;
 use serde_json::Value;
 
 use super::store::support::{Running, START, World};
@@ -101,7 +101,7 @@ impl Broker {
 
     fn consume_stats(&self, wanted: Wanted<'_>) -> String {
         let progress = self.progress("g", wanted);
-        text(progress::consume_stats("broker-a", &self.running.store, &self.statistics, &progress))
+        text(progress::consume_stats("broker-a", &self.running.store, &self.statistics, &progress).unwrap())
     }
 }
 
@@ -110,12 +110,12 @@ fn connection(id: u64) -> Connection {
     Connection { id: ConnectionId(id), peer, language: Language::Java, version: 479 }
 }
 
-fn text(answer: Answer) -> String {
-    String::from_utf8(answer.unwrap().body).unwrap()
+fn text(body: impl Serialize) -> String {
+    String::from_utf8(to_vec(&body)).unwrap()
 }
 
-fn refusal(answer: Answer) -> (i32, String) {
-    let error = answer.unwrap_err();
+fn refusal<T>(answer: Result<T, BrokerError>) -> (i32, String) {
+    let error = answer.err().unwrap();
     (error.code(), error.to_string())
 }
 
@@ -135,7 +135,7 @@ async fn a_topics_statistics_list_every_queue() {
         r#"{{"offsetTable":{{{QUEUE_0}:{{"lastUpdateTimestamp":{},"maxOffset":5,"minOffset":0}},{QUEUE_1}:{{"lastUpdateTimestamp":0,"maxOffset":0,"minOffset":0}}}},"topicPutTps":5.0}}"#,
         START + 5_000
     );
-    assert_eq!(text(stats("T")), expected);
+    assert_eq!(text(stats("T").unwrap()), expected);
     assert_eq!(refusal(stats("U")), (response::TOPIC_NOT_EXIST, "topic[U] not exist".into()));
 }
 
@@ -185,7 +185,7 @@ async fn the_whole_brokers_groups() {
     let stats = |ordered_only| {
         let store = &broker.running.store;
         let statistics = &broker.statistics;
-        text(progress::broker_consume_stats("broker-a", "a:1", store, statistics, &all, ordered_only))
+        text(progress::broker_consume_stats("broker-a", "a:1", store, statistics, &all, ordered_only).unwrap())
     };
     let body: Value = serde_json::from_str(&stats(true)).unwrap();
     assert_eq!(body["consumeStatsList"], Value::Array(Vec::new()), "T is not ordered");
@@ -198,7 +198,7 @@ async fn the_whole_brokers_groups() {
 async fn time_spans_of_a_group() {
     let broker = broker().await;
     let progress = broker.progress("g", Wanted::Topic("T"));
-    let body = text(progress::consume_time_span("broker-a", &broker.running.store, &progress[0], WALL));
+    let body = text(progress::consume_time_span("broker-a", &broker.running.store, &progress[0], WALL).unwrap());
     let body: Value = serde_json::from_str(&body).unwrap();
     let times = |queue: usize| {
         let span = &body["consumeTimeSpanSet"][queue];
@@ -214,7 +214,7 @@ async fn connections_of_groups() {
     let refused = (response::CONSUMER_NOT_ONLINE, "the consumer group[g] not online".to_owned());
     assert_eq!(refusal(clients::consumer_connections("g", &broker.clients)), refused);
     broker.join("g", &[("T", "TagA")]);
-    let body = text(clients::consumer_connections("g", &broker.clients));
+    let body = text(clients::consumer_connections("g", &broker.clients).unwrap());
     let connections = r#"{"connectionSet":[{"clientAddr":"10.0.0.9:55555","clientId":"client-1","language":"JAVA","version":479}],"consumeFromWhere":""#;
     assert!(body.starts_with(connections), "{body}");
     let body: Value = serde_json::from_str(&body).unwrap();
@@ -226,7 +226,7 @@ async fn connections_of_groups() {
     let refused = (response::SYSTEM_ERROR, "the producer group[p] not exist".to_owned());
     assert_eq!(refusal(clients::producer_connections("p", &broker.clients)), refused);
     broker.clients.producers.register("p", "client-2", connection(8), Millis(1_000));
-    let body = text(clients::producer_connections("p", &broker.clients));
+    let body = text(clients::producer_connections("p", &broker.clients).unwrap());
     assert!(body.contains(r#""clientId":"client-2""#), "{body}");
     let body = text(clients::all_producers(&broker.clients, Millis(3_000), WALL));
     let expected = format!(
@@ -298,16 +298,17 @@ async fn entries_of_a_queue() {
     let query = EntryQuery { topic: "T", queue_id: 0, index: 3, count: 10, group: Some("g") };
     let ask = |query: EntryQuery<'_>| {
         let subscription = asked_subscription(&query, &broker.clients);
-        entries(&query, subscription, &broker.running.store).unwrap()
+        entries(&query, subscription, &broker.running.store)
     };
-    let body: Value = serde_json::from_slice(&ask(query).body).unwrap();
+    let body: Value = serde_json::from_str(&text(ask(query).unwrap())).unwrap();
     assert_eq!((body["minQueueIndex"].as_i64(), body["maxQueueIndex"].as_i64()), (Some(0), Some(5)));
     let found = body["queueData"].as_array().unwrap();
     assert_eq!(found.len(), 2);
     assert_eq!(found[0]["tagsCode"].as_i64(), Some(i64::from(java_hash("TagA"))));
     assert_eq!(found[0]["eval"], true);
     assert!(found[1]["physicOffset"].as_i64() > found[0]["physicOffset"].as_i64());
-    let body: Value = serde_json::from_slice(&ask(EntryQuery { count: 1, group: Some("h"), ..query }).body).unwrap();
+    let body: Value =
+        serde_json::from_str(&text(ask(EntryQuery { count: 1, group: Some("h"), ..query }).unwrap())).unwrap();
     assert_eq!(body["queueData"].as_array().unwrap().len(), 1);
     assert_eq!(body["filterData"], "h@T is not online!");
     for (query, remark) in [
@@ -316,11 +317,10 @@ async fn entries_of_a_queue() {
         (EntryQuery { index: 5, ..query }, "Index 5 of 0@T is not exist!"),
         (EntryQuery { index: -1, ..query }, "Index -1 of 0@T is not exist!"),
     ] {
-        let answer = ask(query);
-        assert_eq!((answer.code, answer.remark.as_deref()), (response::SYSTEM_ERROR, Some(remark)));
+        assert_eq!(refusal(ask(query)), (response::SYSTEM_ERROR, remark.to_owned()));
     }
-    assert_eq!(ask(EntryQuery { count: i32::MIN, ..query }).code, response::SUCCESS);
-    assert_eq!(ask(EntryQuery { count: i32::MAX, ..query }).code, response::SUCCESS);
+    assert!(ask(EntryQuery { count: i32::MIN, ..query }).is_ok());
+    assert!(ask(EntryQuery { count: i32::MAX, ..query }).is_ok());
 }
 
 #[tokio::test]
@@ -342,9 +342,8 @@ async fn runtime_info_has_every_key_that_tools_read() {
         copies: Some(Copies { needed: 2, in_sync: 2, slaves: &slaves }),
         timer: TimerFacts { seconds_behind: 1, not_taken_in: 2, under_way: 3 },
     };
-    let body = text(runtime_info(&facts, &broker.running.store, &broker.statistics));
-    let KvTable { table } = from_slice(body.as_bytes()).unwrap();
-    for key in "brokerVersionDesc putTps getTransferredTps getTransferedTps getTotalTps getFoundTps getMissTps \
+    let table = runtime_info(&facts, &broker.running.store, &broker.statistics, &Health::default());
+    for key in "putTps getTransferredTps getTransferedTps getTotalTps getFoundTps getMissTps \
         msgPutTotalYesterdayMorning msgPutTotalTodayMorning msgPutTotalTodayNow msgGetTotalYesterdayMorning \
         msgGetTotalTodayMorning msgGetTotalTodayNow sendThreadPoolQueueSize sendThreadPoolQueueHeadWaitTimeMills \
         pullThreadPoolQueueSize pullThreadPoolQueueHeadWaitTimeMills ackThreadPoolQueueSize \
@@ -357,7 +356,6 @@ async fn runtime_info_has_every_key_that_tools_read() {
         assert!(table.contains_key(key), "{key}");
     }
     for (key, value) in [
-        ("brokerVersionDesc", "V5_3_3"),
         ("bootTimestamp", "1700000000000"),
         ("runtime", "[ 0 days, 0 hours, 1 minutes, 0 seconds ]"),
         ("putTps", "0.0 0.0 0.0"),
@@ -381,18 +379,22 @@ async fn runtime_info_has_every_key_that_tools_read() {
     }
 }
 
-#[test]
-fn settings_and_single_statistics() {
-    let answer =
-        broker_config(&BrokerConfig::default(), &DataVersion { counter: 2, ..DataVersion::default() }).unwrap();
-    assert_eq!(answer.ext, [("version".into(), r#"{"counter":2,"stateVersion":0,"timestamp":0}"#.to_owned())]);
-    assert!(String::from_utf8(answer.body).unwrap().contains("brokerClusterName=DefaultCluster\n"));
-    let statistics = Statistics::new(Millis(0), 10);
-    let answer = stats_data("TOPIC_PUT_NUMS", "T", "C", &statistics).unwrap();
-    let remark = answer.remark.as_deref();
-    assert_eq!((answer.code, remark), (response::SYSTEM_ERROR, Some("The stats <TOPIC_PUT_NUMS> <T> not exist")));
-    statistics.topic("T");
-    let body = text(stats_data("TOPIC_PUT_NUMS", "T", "C", &statistics));
+#[tokio::test]
+async fn settings_the_version_and_single_statistics() {
+    let broker = crate::support::Broker::start("").await;
+    let client = broker.client().await;
+    assert_eq!(client.runtime_info().await["brokerVersionDesc"], "V5_3_3");
+    let settings = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
+    assert!(settings.ext("version").unwrap().starts_with(r#"{"counter":"#));
+    assert!(String::from_utf8(settings.body).unwrap().contains("brokerClusterName=DefaultCluster\n"));
+
+    let view =
+        Command::request(request::VIEW_BROKER_STATS_DATA).with("statsName", "TOPIC_PUT_NUMS").with("statsKey", "T");
+    let missing = client.ask(view.clone()).await;
+    let remark = missing.remark.as_deref();
+    assert_eq!((missing.code, remark), (response::SYSTEM_ERROR, Some("The stats <TOPIC_PUT_NUMS> <T> not exist")));
+    broker.backend().node.statistics.topic("T");
     let empty = r#"{"avgpt":0.0,"sum":0,"tps":0.0}"#;
-    assert_eq!(body, format!(r#"{{"statsDay":{empty},"statsHour":{empty},"statsMinute":{empty}}}"#));
+    let expected = format!(r#"{{"statsDay":{empty},"statsHour":{empty},"statsMinute":{empty}}}"#);
+    assert_eq!(String::from_utf8(client.get(view).await.body).unwrap(), expected);
 }

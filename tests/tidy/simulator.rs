@@ -1,18 +1,17 @@
 //! The layers of the simulator: a module uses its own layer and those before it.
 //!
-//! Test code is exempt. So is a `#[doc(hidden)] pub use`, which keeps the released path of an item that has moved; the
-//! simulator itself may not use such a path. The check reads paths, so it does not see a call of a method that a later
+//! Test code is exempt. The check reads paths, so it does not see a call of a method that a later
 //! layer adds to a type.
 
 use std::collections::BTreeSet;
 
-use super::{Source, expand, read_sources, shipped_lines};
+use super::{Source, read_sources, shipped_lines};
 
 /// Each layer with its top-level modules. `sim/src/lib.rs` describes them.
 const LAYERS: [(&str, &str); 7] = [
     (
         "world",
-        "agenda bucket clock commit_log disk history marks net payload random security thresholds trace well_known \
+        "agenda bucket checkers clock commit_log disk history marks net payload random security thresholds trace well_known \
          world",
     ),
     ("faults", "faults rot triggers"),
@@ -26,7 +25,6 @@ const LAYERS: [(&str, &str); 7] = [
          transcript why",
     ),
 ];
-const RELEASED: &str = "#[doc(hidden)]\npub use ";
 
 fn layer_of(module: &str) -> Option<usize> {
     LAYERS.iter().position(|(_, modules)| modules.split(' ').any(|listed| listed == module))
@@ -42,33 +40,8 @@ fn test_modules(sources: &[Source]) -> BTreeSet<&str> {
     root.text.lines().filter_map(declared).filter(|module| !shipped.contains(module)).collect()
 }
 
-/// The paths that a source keeps by hidden re-exports.
-fn released_paths(source: &Source) -> Vec<Vec<String>> {
-    let module = if source.name == "lib.rs" { Vec::new() } else { source.module() };
-    let mut released = Vec::new();
-    for following in source.text.split(RELEASED).skip(1) {
-        let mut targets = Vec::new();
-        expand(&module, &mut &*following, &mut targets);
-        let statement = following.split(';').next().unwrap();
-        for name in targets.iter().filter_map(|target| target.last()) {
-            let renamed = statement.split_once(&format!("{name} as "));
-            let alias = renamed.and_then(|(_, rest)| rest.split([',', '}']).next());
-            released.push([&module[..], &[alias.unwrap_or(name).to_owned()]].concat());
-        }
-    }
-    released
-}
-
-fn without_hidden_exports(source: &Source) -> Source {
-    let mut parts = source.text.split(RELEASED);
-    let mut text = parts.next().unwrap().to_owned();
-    text.extend(parts.map(|following| following.split_once(';').unwrap().1));
-    Source { name: source.name.clone(), text }
-}
-
 fn findings(sources: &[Source]) -> Vec<String> {
     let test_modules = test_modules(sources);
-    let released: Vec<_> = sources.iter().flat_map(released_paths).collect();
     let mut findings = Vec::new();
     for source in sources {
         let module = &*source.module()[0];
@@ -79,13 +52,11 @@ fn findings(sources: &[Source]) -> Vec<String> {
             findings.push(format!("{}: `{module}` is in no layer: add it to `LAYERS`", source.name));
             continue;
         };
-        for path in without_hidden_exports(source).paths() {
+        for path in source.paths() {
             let mut found = |what: &str| findings.push(format!("{}: `{}`: {what}", source.name, path.join("::")));
             let used = path.first().and_then(|module| layer_of(module));
             if let Some(later) = used.filter(|used| *used > own) {
                 found(&format!("the layer `{}` may not use `{}`", LAYERS[own].0, LAYERS[later].0));
-            } else if released.iter().any(|old| path.starts_with(old)) {
-                found("this is a released path: use today's");
             }
         }
     }
@@ -130,11 +101,6 @@ fn each_way_to_leave_the_layers_is_seen() {
     seen(&[("scenarios/pop/a.rs", "use crate::runner::run;")], "`runs` may not use `tools`");
     seen(&[("trace/mod.rs", "pub use crate::transcript;")], "`world` may not use `tools`");
     seen(&[("lib.rs", "mod novel;"), ("novel.rs", "")], "`novel` is in no layer");
-
-    let moved = ("client/mod.rs", "#[doc(hidden)]\npub use crate::inspect::Seeker;");
-    seen(&[moved, ("client/a.rs", "use super::Seeker;")], "released path");
-    let renamed = ("lib.rs", "#[doc(hidden)]\npub use crate::{children as sweep, determinism as audit};");
-    seen(&[renamed, ("plan.rs", "use crate::audit::Audit;")], "released path");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use metaq::actors::broker::BrokerHandle;
+use metaq::server::BrokerHandle;
 
 use crate::checkers::Violation;
 use crate::security;

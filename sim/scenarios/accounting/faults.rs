@@ -6,7 +6,6 @@ use super::member::Cursor;
 use super::model::{Model, QueueId, TOPIC};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
-use crate::cluster;
 use crate::payload::body_of;
 use crate::plan::BUCKET_HOURS;
 use crate::replicas::log_index::{LogIndex, segments};
@@ -158,7 +157,8 @@ impl Model {
     /// Makes every master begin a new segment.
     async fn fill_segment(&self) -> Verdict {
         for _ in 0..6 {
-            let filler = SendMessage::new(cluster::TOPIC, 0).command(body_of(self.world.next_message(), 3_000));
+            let filler =
+                SendMessage::new(crate::well_known::TOPIC, 0).command(body_of(self.world.next_message(), 3_000));
             self.stage.insist_everywhere(filler).await?;
         }
         Ok(())
@@ -210,7 +210,7 @@ impl Model {
             self.stage.routes_name_masters().await?;
         }
         // Once a send is acknowledged, the master shows its whole log.
-        self.stage.insist(broker, SendMessage::new(cluster::TOPIC, 0).command(body_of(0, 8))).await?;
+        self.stage.insist(broker, SendMessage::new(crate::well_known::TOPIC, 0).command(body_of(0, 8))).await?;
         for group in &mut self.groups {
             group.member.disconnect(broker);
             group.member.drop_led_commits(broker);

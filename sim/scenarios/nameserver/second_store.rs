@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::actors::broker::BrokerHandle;
+use metaq::server::BrokerHandle;
 
 use crate::bounds::Bounds;
 use crate::checkers::Violation;

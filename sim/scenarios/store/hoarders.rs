@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::env::{Env, Stream};
 use metaq::proto::message::BodyCrc;
 use metaq::proto::message::record::iterate;
 use metaq::proto::remoting::{Command, Serialization, response};
+use metaq::server::BrokerHandle;
 
 use crate::checkers::Violation;
 use crate::client::Remote;

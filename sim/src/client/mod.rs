@@ -21,9 +21,3 @@ pub use producer::Producer;
 pub use remote::Remote;
 pub(crate) use routes::CALL_LIMIT;
 pub use routes::{ClientError, Routes};
-
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::inspect::Seeker;
-#[doc(hidden)]
-pub use crate::payload::{body_of, check_properties, message_of, properties_of};

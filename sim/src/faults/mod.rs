@@ -52,10 +52,6 @@ use crate::trace::What;
 pub use crate::world::PointFault;
 use crate::world::{NodeId, World};
 
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::world::SimFaults;
-
 /// One fault. As text it is its kind and its parameters: `{"power_cut": {"machine": "broker-0", "down_us": 1200}}`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]

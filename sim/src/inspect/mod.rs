@@ -43,10 +43,6 @@ use crate::plan::{Plan, Work, broker_name};
 use crate::trace::What;
 use crate::world::{NodeId, Verdict, World};
 
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::commit_log::Segments;
-
 /// The final checks of every run, whatever its scenario: the history agrees with the reference model, no server
 /// reconnects in a busy loop or leaks sockets or files, and the running brokers stop cleanly and leave consistent
 /// stores.

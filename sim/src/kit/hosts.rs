@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, select};
-use metaq::HealthProbe;
-use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
+use metaq::server::BrokerHandle;
+use metaq::server::HealthProbe;
 
 use crate::checkers::Violation;
 use crate::cluster::STOP_LIMIT;

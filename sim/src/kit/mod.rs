@@ -18,9 +18,5 @@ pub(crate) mod tables;
 pub(crate) mod transactions;
 pub(crate) mod users;
 
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::client::requests;
-
 #[cfg(test)]
 mod tests;

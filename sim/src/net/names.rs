@@ -76,8 +76,8 @@ impl Inner {
 mod tests {
     use std::sync::Arc;
 
-    use metaq::actors::net::{NoRequests, connect};
     use metaq::env::Env;
+    use metaq::net::{NoRequests, connect};
 
     use super::super::tests::{PORT, nodes};
     use super::*;

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::failover::LOOK_EVERY;
+use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::{self, Fault};
@@ -20,10 +21,6 @@ use crate::triggers;
 use crate::well_known::{BROKER_PORT, GRPC_PORT, HA_PORT};
 use crate::workload::{self, Workload};
 use crate::world::{NodeId, Verdict, World};
-
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::bounds::{Bounds, TCP_TIMEOUT};
 
 /// Executes a plan from its start to its verdict. A scenario with custom code calls these steps itself, with its code
 /// between them.

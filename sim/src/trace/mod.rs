@@ -14,10 +14,6 @@ pub(crate) use self::what::DriveFault;
 pub use self::what::What;
 use crate::world::NodeId;
 
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::transcript;
-
 /// FNV-1a, 64 bits: fast, and the same on every machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fnv(pub u64);

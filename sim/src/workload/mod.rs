@@ -27,10 +27,6 @@ use crate::plan::{Client, Plan, Send, SendMode};
 use crate::well_known::TOPIC;
 use crate::world::{NodeId, World};
 
-// Released paths of items that have moved.
-#[doc(hidden)]
-pub use crate::plan::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
-
 /// The name of the event that the generated workload reports, through [`World::step`], when a change of the cluster's
 /// state was acknowledged. A plan can make a fault strike at that moment.
 pub(crate) const CHANGED: &str = "an operator's change is acknowledged";

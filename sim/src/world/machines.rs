@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::channel::oneshot;
-use metaq::PopProbe;
+use metaq::server::PopProbe;
 
 use super::{Life, NodeId, World};
 use crate::disk::{Choose, Drive};

@@ -19,8 +19,8 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use madsim::runtime::Handle;
-use metaq::PopProbe;
 use metaq::env::{Canary, Env};
+use metaq::server::PopProbe;
 
 pub(crate) use current::current_machine;
 pub(crate) use inside::{PAUSED, REFUSED};

@@ -26,5 +26,3 @@ pub(crate) mod slave_sync;
 pub(crate) mod tier;
 pub(crate) mod timed;
 pub(crate) mod transaction_checker;
-
-pub use crate::compat::broker::*;

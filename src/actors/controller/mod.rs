@@ -105,11 +105,9 @@ impl From<Stopping> for Declined {
 }
 
 /// Lets the simulator's checkers see inside a controller.
-#[doc(hidden)]
 pub type Observer = Arc<dyn Fn(Observation) + Send + Sync>;
 
 /// An event in a controller's Raft node, as reported to an [`Observer`]. Votes are ordered by term, then by candidate.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Observation {
     /// A voter has started, with this state from its files.

@@ -81,7 +81,6 @@ pub struct HaMasterHandle {
     address: SocketAddr,
 }
 
-#[doc(hidden)]
 pub struct State {
     ha: HaState,
     options: HaOptions,

@@ -80,7 +80,6 @@ pub struct ReplicaHandle {
     actor: ActorRef<ReplicaMessage>,
 }
 
-#[doc(hidden)]
 pub struct State {
     arguments: ReplicaArguments,
     followed: Option<Leader>,

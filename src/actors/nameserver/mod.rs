@@ -116,7 +116,6 @@ impl NameServerHandle {
     }
 
     /// [`NameServerHandle::start_with_controller`] for the simulator's checkers.
-    #[doc(hidden)]
     pub async fn start_observed(
         env: &Env,
         settings: NameServerSettings,

@@ -17,16 +17,16 @@ use crate::store::deduplication::{self, Windows};
 use crate::store::{AppendBatch, ConsumeQueue, Deduplication, Refusal, Store, StoreError, Stored};
 
 /// A broker's access to its store, for reading and for appending.
-pub(crate) struct Log {
+pub struct Log {
     /// The store, for reads.
     pub store: Arc<Store>,
     /// The handle of the log writer, for appends.
     pub writer: LogWriterHandle,
     /// Whether this slave's master reports the log position at which it deleted each topic. An Apache master does not.
     pub knows_deletions: Arc<AtomicBool>,
-    pub cold_reads: ColdReads,
+    pub(crate) cold_reads: ColdReads,
     /// Object storage. Set at the start, if the broker has a bucket.
-    pub tier: OnceLock<Arc<Tier>>,
+    pub(crate) tier: OnceLock<Arc<Tier>>,
     pub(super) changes: ChangeRecord,
     pub(super) node: Arc<Node>,
 }

@@ -8,7 +8,7 @@ use crate::store::{ConsumeQueue, WaiterId};
 
 /// Counts long polls, and the offset resets that have to wake them. Cheap to clone.
 #[derive(Clone, Default)]
-pub(crate) struct LongPolls {
+pub struct LongPolls {
     pub count: Arc<AtomicUsize>,
     pub resets: Arc<AtomicU64>,
 }
@@ -25,7 +25,7 @@ pub(crate) struct Parked<'a>(&'a LongPolls);
 
 impl LongPolls {
     /// How many pulls wait.
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.count.load(Ordering::Relaxed)
     }
 

@@ -21,7 +21,7 @@ use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
 
 /// A broker's environment, addresses, settings and role, from opening its store to closing it.
-pub(crate) struct Node {
+pub struct Node {
     pub env: Env,
     /// The address advertised to clients at the start. It is part of message ids.
     pub advertised: SocketAddr,
@@ -45,18 +45,18 @@ pub(crate) struct Node {
     /// heartbeats.
     pub other_flow: ByteBudget,
     pub statistics: Arc<Statistics>,
-    pub losses: Arc<Losses>,
+    pub(crate) losses: Arc<Losses>,
     /// The WebAssembly modules that filter messages.
     pub modules: Arc<Modules>,
     /// Users and their rights.
-    pub access: Arc<AccessControl>,
+    pub(crate) access: Arc<AccessControl>,
     /// Handles PROXY headers and TLS on accepted connections.
     pub entrance: Option<Arc<Entrance>>,
     /// Set with `enableFailover`, even while the controllers do not manage the replica group. Most code wants
     /// [`Node::member`].
-    pub failover: Option<Failover>,
-    pub nameservers: NameServers,
-    pub balancer_checks: Mutex<BalancerChecks>,
+    pub(crate) failover: Option<Failover>,
+    pub(crate) nameservers: NameServers,
+    pub(crate) balancer_checks: Mutex<BalancerChecks>,
     is_member: bool,
     settings: RwLock<Arc<Settings>>,
 }
@@ -149,7 +149,7 @@ impl Node {
     }
 
     /// Wall-clock time.
-    pub(crate) fn wall(&self) -> Millis {
+    pub fn wall(&self) -> Millis {
         self.env.clock.now()
     }
 
@@ -190,7 +190,7 @@ impl Node {
     }
 
     /// A snapshot of the current settings.
-    pub(crate) fn settings(&self) -> Arc<Settings> {
+    pub fn settings(&self) -> Arc<Settings> {
         Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
     }
 

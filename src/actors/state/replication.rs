@@ -10,7 +10,7 @@ use crate::actors::ha::{HaState, ReplicaHandle};
 use crate::ha::group::ReplicaGroup;
 
 /// A broker's replication state, as a master or as a slave.
-pub(crate) struct Replication {
+pub struct Replication {
     /// Epochs, the quorum and the connection to the master.
     pub ha: HaState,
     /// Copies the master's log at a slave.

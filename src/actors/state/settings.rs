@@ -14,7 +14,7 @@ use crate::env::Millis;
 
 /// A snapshot of the broker's settings, replaced as a whole at each change. It dereferences to the settings in effect.
 #[derive(Clone)]
-pub(crate) struct Settings {
+pub struct Settings {
     pub running: BrokerSettings,
     /// The settings for the next start: `running` plus the saved changes that need a restart.
     pub stored: BrokerSettings,

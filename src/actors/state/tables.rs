@@ -26,7 +26,7 @@ use crate::proto::body::accounts::StoredOffsets;
 
 /// A broker's state outside the log, each table behind a short-lived lock. Code that holds several locks takes them in
 /// the order of the fields.
-pub(crate) struct Tables {
+pub struct Tables {
     topics: Mutex<TopicTable>,
     groups: Mutex<GroupTable>,
     clients: Mutex<Clients>,
@@ -39,14 +39,14 @@ pub(crate) struct Tables {
     /// Consumer groups, for lookups without the table's lock.
     pub group_directory: Arc<Directory<GroupView>>,
     /// The state of POP consumers.
-    pub ledgers: Ledgers,
+    pub(crate) ledgers: Ledgers,
     /// The state of groups that have a rate.
-    pub throttles: Arc<Throttles>,
-    pub send_backs: Mutex<SendBacks>,
+    pub(crate) throttles: Arc<Throttles>,
+    pub(crate) send_backs: Mutex<SendBacks>,
     /// Carries out what a change of any table requires, such as saving its file or notifying consumers.
-    pub flusher: FlusherHandle,
+    pub(crate) flusher: FlusherHandle,
     /// Reaches the actor that keeps these tables consistent with the other replica groups.
-    pub neighbours: Neighbours,
+    pub(crate) neighbours: Neighbours,
     /// With automatic failover: the time until which this master may grant queue locks. Locked while the lease is being
     /// renewed.
     pub lease: futures::lock::Mutex<Option<Millis>>,
@@ -121,21 +121,21 @@ impl Tables {
     }
 
     #[cfg_attr(feature = "sim", track_caller)]
-    pub(crate) fn topics(&self) -> MutexGuard<'_, TopicTable> {
+    pub fn topics(&self) -> MutexGuard<'_, TopicTable> {
         self.check_order(0);
         lock(&self.topics)
     }
 
     /// Locks the table of consumer groups, which RocketMQ calls subscription groups.
     #[cfg_attr(feature = "sim", track_caller)]
-    pub(crate) fn groups(&self) -> MutexGuard<'_, GroupTable> {
+    pub fn groups(&self) -> MutexGuard<'_, GroupTable> {
         self.check_order(1);
         lock(&self.groups)
     }
 
     /// Locks the table of connected producers and consumers.
     #[cfg_attr(feature = "sim", track_caller)]
-    pub(crate) fn clients(&self) -> MutexGuard<'_, Clients> {
+    pub fn clients(&self) -> MutexGuard<'_, Clients> {
         self.check_order(2);
         lock(&self.clients)
     }
@@ -154,7 +154,7 @@ impl Tables {
 
     /// Consumer offsets.
     #[cfg_attr(feature = "sim", track_caller)]
-    pub(crate) fn offsets(&self) -> MutexGuard<'_, OffsetTable> {
+    pub fn offsets(&self) -> MutexGuard<'_, OffsetTable> {
         self.check_order(4);
         lock(&self.offsets)
     }
@@ -304,7 +304,7 @@ impl Tables {
 
     /// Queues the effects of a table change, such as saving a file or notifying consumers, in order. Does not wait for
     /// them.
-    pub(crate) fn submit(&self, effects: Vec<Effect>) {
+    pub fn submit(&self, effects: Vec<Effect>) {
         if !effects.is_empty() {
             self.flusher.submit(effects);
         }
@@ -312,7 +312,7 @@ impl Tables {
 
     /// Queues effects at once. The future completes when they are applied and their files are fsynced: at an
     /// elected master, by the whole in-sync set.
-    pub(crate) fn apply(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), NotApplied>> + use<> {
+    pub fn apply(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), NotApplied>> + use<> {
         let applied = (!effects.is_empty()).then(|| self.flusher.apply(effects));
         async move {
             let Some(applied) = applied else { return Ok(()) };

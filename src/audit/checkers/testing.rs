@@ -18,7 +18,7 @@ fn queue(text: &str) -> Queue {
 }
 
 /// Parses a history in the tests' text notation, such as `send 1, at 3, ack 1 q0:5`.
-pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
+pub fn parse(text: &str) -> Vec<Timed> {
     let mut now = Duration::ZERO;
     let mut events = Vec::new();
     for line in text.split(',').map(str::trim).filter(|line| !line.is_empty()) {
@@ -85,12 +85,12 @@ pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
 }
 
 /// Adapts a checker of events without timestamps to a history with timestamps.
-pub(super) fn untimed(check: impl Fn(&[Event]) -> Result<(), Violation>) -> impl Fn(&[Timed]) -> Result<(), Violation> {
+pub fn untimed(check: impl Fn(&[Event]) -> Result<(), Violation>) -> impl Fn(&[Timed]) -> Result<(), Violation> {
     move |history| check(&history.iter().map(|(_, event)| event.clone()).collect::<Vec<_>>())
 }
 
 /// Asserts that each history is rejected.
-pub(super) fn rejects(check: impl Fn(&[Timed]) -> Result<(), Violation>, histories: &[(&str, &str)]) {
+pub fn rejects(check: impl Fn(&[Timed]) -> Result<(), Violation>, histories: &[(&str, &str)]) {
     assert!(histories.len() >= 5, "a checker is tested with five bad histories at least");
     for (history, why) in histories {
         assert!(check(&parse(history)).is_err(), "accepted although {why}: {history}");
@@ -98,7 +98,7 @@ pub(super) fn rejects(check: impl Fn(&[Timed]) -> Result<(), Violation>, histori
 }
 
 /// Asserts that each history is accepted.
-pub(super) fn accepts(check: impl Fn(&[Timed]) -> Result<(), Violation>, histories: &[(&str, &str)]) {
+pub fn accepts(check: impl Fn(&[Timed]) -> Result<(), Violation>, histories: &[(&str, &str)]) {
     assert!(histories.len() >= 5, "a checker is tested with five good histories at least");
     for (history, why) in histories {
         assert_eq!(check(&parse(history)), Ok(()), "rejected although {why}: {history}");

@@ -50,7 +50,7 @@ pub(crate) fn skew_text(skew_ms: i64) -> String {
 
 /// The problems that a broker reports about itself.
 #[derive(Debug, Default)]
-pub(crate) struct Health {
+pub struct Health {
     pub errors: Vec<String>,
     pub warnings: Vec<String>,
     pub fenced: bool,

@@ -2,13 +2,11 @@
 
 pub(crate) mod balancer_checks;
 pub(crate) mod digests;
-pub(crate) mod facts;
-pub(crate) mod health;
+pub mod facts;
+pub mod health;
 pub(crate) mod last_hour;
 pub(crate) mod losses;
 pub(crate) mod recent;
 pub mod statistics;
 pub mod timers;
 pub(crate) mod waiting;
-
-pub use crate::compat::admin::*;

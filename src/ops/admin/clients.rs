@@ -11,7 +11,7 @@ use crate::proto::body::{Connection, ConsumerConnection, ProducerConnection, Pro
 
 /// Lists a consumer group's connections and subscriptions. A slave passes its clients' requests on to the master over
 /// extra connections. Such a connection is listed only if its client has no other.
-pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<ConsumerConnection, BrokerError> {
+pub fn consumer_connections(group: &str, clients: &Clients) -> Result<ConsumerConnection, BrokerError> {
     let info = clients.consumers.info(group);
     let info = info.ok_or_else(|| BrokerError::ConsumerNotOnline { group: group.to_owned() })?;
     let direct = info.members.iter().filter(|member| !member.is_secondary);
@@ -27,7 +27,7 @@ pub(crate) fn consumer_connections(group: &str, clients: &Clients) -> Result<Con
     })
 }
 
-pub(crate) fn producer_connections(group: &str, clients: &Clients) -> Result<ProducerConnection, BrokerError> {
+pub fn producer_connections(group: &str, clients: &Clients) -> Result<ProducerConnection, BrokerError> {
     let members = clients.producers.members(group).map(|member| connection(&member.client, member.connection));
     let connection_set: Vec<Connection> = members.collect();
     if connection_set.is_empty() {
@@ -38,7 +38,7 @@ pub(crate) fn producer_connections(group: &str, clients: &Clients) -> Result<Pro
 
 /// Lists all connected producers. Their last-seen times are kept in monotonic time (`now`), and are converted to the
 /// wall clock (`wall`) for tools.
-pub(crate) fn all_producers(clients: &Clients, now: Millis, wall: Millis) -> ProducerTableInfo {
+pub fn all_producers(clients: &Clients, now: Millis, wall: Millis) -> ProducerTableInfo {
     let mut table = ProducerTableInfo::default();
     for (group, members) in clients.producers.iter() {
         let info = members.map(|member| ProducerInfo {
@@ -55,7 +55,7 @@ pub(crate) fn all_producers(clients: &Clients, now: Millis, wall: Millis) -> Pro
 
 /// Returns the group's subscription to `topic` from its heartbeats, or otherwise from its pull requests. A missing
 /// subscription is not an error.
-pub(crate) fn subscription(group: &str, topic: &str, clients: &Clients) -> QuerySubscriptionResponseBody {
+pub fn subscription(group: &str, topic: &str, clients: &Clients) -> QuerySubscriptionResponseBody {
     let info = clients.consumers.info(group);
     let registered = info.iter().flat_map(|info| &info.subscriptions).find(|data| data.topic == topic).copied();
     QuerySubscriptionResponseBody {

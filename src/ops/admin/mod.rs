@@ -4,21 +4,21 @@
 //! lock is held while a disk is read.
 
 pub(crate) mod changes;
-pub(crate) mod clients;
+pub mod clients;
 pub(crate) mod closing;
 mod filtered;
 pub(crate) mod group_report;
 pub(crate) mod last_hour;
 pub(crate) mod lite;
-pub(crate) mod offsets;
-pub(crate) mod progress;
-pub(crate) mod queues;
+pub mod offsets;
+pub mod progress;
+pub mod queues;
 pub(crate) mod record;
 pub(crate) mod retries;
-pub(crate) mod runtime;
+pub mod runtime;
 pub(crate) mod skip;
 pub(crate) mod status;
-pub(crate) mod topics;
+pub mod topics;
 pub(crate) mod usage;
 pub(crate) mod whereabouts;
 

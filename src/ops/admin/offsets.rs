@@ -16,7 +16,7 @@ use super::progress::{Wanted, progress};
 /// Returns, for each queue, the smallest offset of all groups except those in the comma-separated `filter`. Where the
 /// group `compare` is itself behind that offset, there is nothing to correct, and the result is `i64::MAX`. Offsets
 /// below a queue's start belong to abandoned groups, and are ignored.
-pub(crate) fn correction_offsets(
+pub fn correction_offsets(
     topic: &str,
     compare: &str,
     filter: &str,

@@ -284,7 +284,7 @@ fn follow_lite_group(tables: &Tables, store: &Store, group: &GroupView, wanted: 
 }
 
 /// Builds RocketMQ's `ConsumeStats`: the offsets and the lag of each read queue.
-pub(crate) fn consume_stats(
+pub fn consume_stats(
     broker: &str,
     store: &Store,
     statistics: &Statistics,
@@ -299,7 +299,7 @@ pub(crate) fn consume_stats(
 
 /// Builds RocketMQ's `ConsumeStatsList`, with one entry per group and, within it, one per topic. With `ordered_only`,
 /// includes only ordered topics.
-pub(crate) fn broker_consume_stats(
+pub fn broker_consume_stats(
     broker: &str,
     address: &str,
     store: &Store,
@@ -346,7 +346,7 @@ fn add(
 
 /// Returns, for each write queue, the store times of its oldest and newest message and of the group's last consumed
 /// one, and how long the group's next message has waited. A missing message has the time −1, as in RocketMQ.
-pub(crate) fn consume_time_span(
+pub fn consume_time_span(
     broker: &str,
     store: &Store,
     progress: &Progress,

@@ -29,7 +29,7 @@ pub struct EntryQuery<'a> {
 /// The response to QUERY_CONSUME_QUEUE, with RocketMQ's field names.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct QueueEntries {
+pub struct QueueEntries {
     filter_data: Option<String>,
     max_queue_index: i64,
     min_queue_index: i64,
@@ -53,7 +53,7 @@ pub fn asked_subscription(query: &EntryQuery<'_>, clients: &Clients) -> Option<S
 }
 
 /// Reads the requested consume queue entries, and marks those that match the subscription's tags.
-pub(crate) fn entries(
+pub fn entries(
     query: &EntryQuery<'_>,
     subscription: Option<SubscriptionData>,
     store: &Store,

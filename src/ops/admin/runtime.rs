@@ -58,7 +58,7 @@ pub struct RuntimeFacts<'a> {
 
 /// RocketMQ's runtime information: every key that tools read without checking that it is there, and those that
 /// `metaq cluster health` reads. What this broker does not have (thread pools, a page cache lock) is 0.
-pub(crate) fn runtime_info(
+pub fn runtime_info(
     facts: &RuntimeFacts<'_>,
     store: &Store,
     statistics: &Statistics,

@@ -23,7 +23,7 @@ use crate::broker::admin::statistics::Statistics;
 const SIZE_SAMPLE: usize = 32;
 
 /// Returns the offsets of every queue of the topic, including queues that were never written.
-pub(crate) fn topic_stats(
+pub fn topic_stats(
     broker: &str,
     topic: &str,
     view: Option<&TopicView>,
@@ -114,7 +114,7 @@ fn queue_offsets(store: &Store, topic: &str, id: i32) -> Result<TopicOffset, Bro
 }
 
 /// Groups with a member that subscribes to the topic, and groups that have committed an offset in it.
-pub(crate) fn groups_of_topic(topic: &str, clients: &Clients, offsets: &OffsetTable) -> GroupList {
+pub fn groups_of_topic(topic: &str, clients: &Clients, offsets: &OffsetTable) -> GroupList {
     let known = clients.consumers.groups_of(topic).chain(offsets.groups_of(topic));
     GroupList { group_list: known.map(|group| group.to_string()).collect() }
 }
@@ -127,12 +127,12 @@ pub(crate) fn all_groups_of_topic(tables: &Tables, topic: &str) -> GroupList {
 }
 
 /// The topics a group has offsets of.
-pub(crate) fn topics_of_group(group: &str, address: &str, offsets: &OffsetTable) -> TopicList {
+pub fn topics_of_group(group: &str, address: &str, offsets: &OffsetTable) -> TopicList {
     let topic_list = offsets.topics_of(group).map(|topic| topic.to_string()).collect();
     TopicList { broker_addr: Some(address.to_owned()), topic_list }
 }
 
-pub(crate) fn system_topics(topics: &TopicTable) -> TopicList {
+pub fn system_topics(topics: &TopicTable) -> TopicList {
     let system = topics.iter().map(|view| view.name()).filter(|name| topics.is_system(name));
     TopicList { topic_list: system.map(|name| name.to_string()).collect(), broker_addr: None }
 }

@@ -131,7 +131,6 @@ impl<R> Default for Sends<R> {
     }
 }
 
-#[expect(private_bounds, reason = "only a released field makes the type public; its methods are not")]
 impl<R: ReplyToken> Sends<R> {
     /// Checks a send and encodes its records into the current batch. After an error, nothing of the send is stored.
     #[inline]

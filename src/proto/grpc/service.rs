@@ -24,7 +24,6 @@ macro_rules! methods {
         impl Method {
             /// For the simulator, which draws its calls from them.
             #[cfg(feature = "sim")]
-            #[doc(hidden)]
             pub const ALL: &[Method] = &[$(Method::$method,)+];
 
             pub fn name(self) -> &'static str {

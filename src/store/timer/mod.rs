@@ -12,7 +12,7 @@ use std::io;
 
 pub use files::{FILE_SIZE, TimerLog};
 pub use scan::LogScan;
-pub use unit::{Mark, Pending, PendingKind, TimerCheckpoint, UNIT_SIZE, Unit, UnitPosition};
+pub use unit::{Pending, PendingKind, TimerCheckpoint, UNIT_SIZE, Unit, UnitPosition};
 
 /// An append-only sequence of timer entries (*units*). Old entries are deleted from its start, a whole file at a time.
 pub trait UnitLog {

@@ -81,9 +81,6 @@ pub struct TimerCheckpoint {
     pub next: QueueOffset,
 }
 
-/// An alias of [`TimerCheckpoint`], under the name that earlier releases exported.
-pub type Mark = TimerCheckpoint;
-
 impl Unit {
     /// Whether this entry refers to data beyond a commit log that ends at `end`, and whose timer topic has the next
     /// offset `next`.

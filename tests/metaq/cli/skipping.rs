@@ -243,7 +243,7 @@ async fn skip_at(client: &support::Client, offset: i64) -> Command {
 
 /// The number of dead letters of `g`, including unconfirmed ones.
 fn dead_letters(broker: &Broker) -> i64 {
-    broker.handle().shared().store.stored_end("%DLQ%g", 0)
+    broker.backend().log.store.stored_end("%DLQ%g", 0)
 }
 
 /// Plays a slave of Apache's protocol, which acknowledges nothing while `hold` is locked.

@@ -61,7 +61,7 @@ async fn a_reader_goes_on_behind_what_has_expired() {
     for _ in 0..20 {
         producer.send(Message::new("Orders", [b'x'; 2000])).await.unwrap();
     }
-    let store = &cluster.broker(0).handle().shared().store;
+    let store = &cluster.broker(0).backend().log.store;
     eventually(async || store.delete_oldest_segments(1).await.unwrap().0 > 0).await;
     let queues = client.admin().queues("Orders").await.unwrap();
     let min = eventually(async || client.admin().min_offset(&queues[0]).await.ok().filter(|min| *min > 0)).await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::actors::net::{NoRequests, connect};
 use metaq::client::Message;
+use metaq::net::{NoRequests, connect};
 use metaq::proto::body::{TopicConfig, permission};
 use metaq::proto::remoting::{Command, request, response};
 

@@ -130,8 +130,8 @@ async fn a_commit_is_repeated_to_a_broker_that_may_have_lost_it() {
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);
     let is_committed = async || client.admin().committed("billing", &queue).await == Ok(Some(1));
     eventually(is_committed).await;
-    let shared = broker.handle().shared();
-    shared.offsets().remove_group("billing");
-    shared.connections().values().for_each(|connection| connection.close());
+    let backend = broker.backend();
+    backend.tables.offsets().remove_group("billing");
+    backend.connections().values().for_each(|connection| connection.close());
     eventually(is_committed).await;
 }

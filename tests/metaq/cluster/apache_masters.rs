@@ -101,7 +101,7 @@ async fn some_log() -> Vec<u8> {
 async fn log_after(work: impl AsyncFnOnce(&Broker)) -> Vec<u8> {
     let source = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
     work(&source).await;
-    let end = source.handle().shared().store.end().0 as usize;
+    let end = source.backend().log.store.end().0 as usize;
     let (directory, _) = source.stop_and_keep().await;
     let mut files: Vec<_> =
         std::fs::read_dir(directory.path().join("commitlog")).unwrap().map(|file| file.unwrap().path()).collect();
@@ -126,12 +126,12 @@ async fn a_fresh_slave_begins_with_an_apache_masters_oldest_file() {
     let log = some_log().await;
     apache.holds(2 * FILE, &log);
     let slave = Broker::start(&apache.slave_settings().await).await;
-    let store = &slave.handle().shared().store;
+    let store = &slave.backend().log.store;
     eventually(async || store.end().0 as usize == log.len()).await;
     assert_eq!(store.min().0 as usize, 2 * FILE);
     let file = std::fs::read(slave.directory().join(format!("commitlog/{:020}", 2 * FILE))).unwrap();
     assert!(file == log[2 * FILE..3 * FILE], "the file is the master's, byte for byte");
-    let promoted = slave.handle().shared().promote(true, true).await.unwrap();
+    let promoted = slave.backend().promote(true, true).await.unwrap();
     assert_eq!(promoted.end.0 as usize, log.len(), "where its log ended then");
     let client = slave.client().await;
     assert_eq!(client.send("orders", "130", &[]).await.queue_offset, 130);
@@ -147,7 +147,7 @@ async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
     let log = some_log().await;
     apache.holds(0, &log[..FILE + 100]);
     let slave = Broker::start(&apache.slave_settings().await).await;
-    let store = &slave.handle().shared().store;
+    let store = &slave.backend().log.store;
     eventually(async || store.end().0 as usize > FILE / 2).await;
     apache.holds(2 * FILE, &log);
     let slave = slave.restarted().await;
@@ -171,7 +171,7 @@ async fn a_store_of_another_history_copies_no_table_of_an_apache_master() {
     let before = attempts();
     eventually(async || attempts() > before).await;
     assert!(apache.service.asked(request::GET_ALL_TOPIC_CONFIG).is_empty());
-    assert!(slave.handle().shared().topics().get("orders").is_some());
+    assert!(slave.backend().tables.topics().get("orders").is_some());
     slave.stop().await;
 }
 
@@ -198,12 +198,12 @@ async fn timed_messages_that_an_apache_master_has_delivered_do_not_come_again() 
     topics.topic_config_table.insert("Orders".into(), TopicConfig::new("Orders", 4, 6));
     apache.service.answers(request::GET_ALL_TOPIC_CONFIG, Some(Response::success().with_body(to_vec(&topics))));
     let slave = Broker::start(&apache.slave_settings().await).await;
-    let store = &slave.handle().shared().store;
+    let store = &slave.backend().log.store;
     let has_log = async || store.end().0 as usize == log.len();
     eventually(has_log).await;
     // What was copied counts as a whole.
-    eventually(async || slave.handle().shared().topics().get("Orders").is_some()).await;
-    slave.handle().shared().promote(true, true).await.unwrap();
+    eventually(async || slave.backend().tables.topics().get("Orders").is_some()).await;
+    slave.backend().promote(true, true).await.unwrap();
     let client = slave.client().await;
     let sent = client.send("Orders", "first", &[]).await;
     let came = client.wait_messages("cg", "Orders", sent.queue_offset + 1).await;

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use futures::future::{Either, join, select};
-use metaq::actors::broker::saved::Saved;
+use metaq::actors::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{Command, request, response};
@@ -120,7 +120,7 @@ async fn a_level_goes_on_behind_many_messages_that_have_expired() {
         client.send("Others", &"x".repeat(3 << 20), &[]).await;
     }
     let broker = broker.restarted().await;
-    let store = &broker.handle().shared().store;
+    let store = &broker.backend().log.store;
     eventually(async || store.delete_oldest_segments(1).await.ok().filter(|min| min.0 > 0)).await;
     broker.client().await.wait_delivered(1, 300).await;
 }

@@ -158,7 +158,7 @@ async fn a_slave_that_was_away_for_too_long_begins_anew() {
     send_many(&master, 40, 200).await;
     let master = master.restarted().await;
     // Nothing is deleted until the timer knows that nothing waits.
-    let store = &master.handle().shared().store;
+    let store = &master.backend().log.store;
     eventually(async || store.delete_oldest_segments(3).await.unwrap().0 > 0).await;
     let slave = Broker::start_again(keep, &settings).await;
     caught_up(&master, &slave).await;

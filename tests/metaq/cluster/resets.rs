@@ -216,8 +216,8 @@ async fn a_waiting_pull_is_woken_by_a_reset() {
     let (broker, a) = consumed("").await;
     let tool = broker.client().await;
     let other = broker.client().await;
-    let shared = broker.handle().shared();
-    let parked = |count| eventually(async move || shared.parked_pulls.load(Ordering::Relaxed) == count);
+    let backend = &broker.backend();
+    let parked = |count| eventually(async move || backend.long_polls.waiting() == count);
     let waiting = a.pull("cg", "Orders", 10, Duration::from_secs(15));
     let (moved, _, _) = join3(waiting, other.pull("other", "Orders", 10, Duration::from_secs(2)), async {
         parked(2).await;
@@ -234,14 +234,14 @@ async fn a_waiting_pull_is_woken_by_a_reset() {
 async fn a_waiting_pull_is_told_that_its_topic_was_deleted() {
     let (broker, a) = consumed("").await;
     let tool = broker.client().await;
-    let shared = broker.handle().shared();
+    let backend = broker.backend();
     let (told, ()) = join(a.pull("cg", "Orders", 10, Duration::from_secs(15)), async {
-        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
+        eventually(async || backend.long_polls.waiting() == 1).await;
         tool.get(delete_topic("Orders")).await;
     })
     .await;
     assert_eq!(told.code, 17, "{:?}", told.remark);
-    assert!(shared.store.queues_of("Orders").is_empty(), "the queue is gone");
+    assert!(backend.log.store.queues_of("Orders").is_empty(), "the queue is gone");
 }
 
 /// An offset beyond the queue's end would have the group miss what comes; a queue that is none has none.
@@ -309,11 +309,11 @@ async fn a_member_that_has_fetched_everything_is_told_of_a_reset_to_the_end() {
 async fn a_reset_of_another_group_does_not_bring_a_former_owner_back() {
     let (broker, a) = consumed("").await;
     let b = broker.client().await;
-    let shared = broker.handle().shared();
+    let backend = broker.backend();
     b.join("b", "cg", "Orders", Language::Java).await;
     join(a.wait_messages("cg", "Orders", 10), async {
-        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
-        shared.resets.fetch_add(1, Ordering::SeqCst);
+        eventually(async || backend.long_polls.waiting() == 1).await;
+        backend.long_polls.resets.fetch_add(1, Ordering::SeqCst);
         b.pull("cg", "Orders", 10, Duration::ZERO).await;
         b.send("Orders", "10", &[]).await;
     })

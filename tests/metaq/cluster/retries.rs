@@ -83,9 +83,9 @@ async fn a_restart_keeps_everything(settings: &str) {
 
     let broker = broker.restarted().await;
     let client = broker.client().await;
-    let shared = broker.handle().shared();
-    assert!(shared.group_directory.get("fresh").is_some());
-    assert!(shared.topic_directory.get("%RETRY%fresh").is_some());
+    let backend = broker.backend();
+    assert!(backend.tables.group_directory.get("fresh").is_some());
+    assert!(backend.tables.topic_directory.get("%RETRY%fresh").is_some());
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", sent.queue_offset).await), ["a"]);
     assert_eq!(bodies(&client.wait_messages("fresh", "%RETRY%fresh", 0).await), ["a"]);
 }

@@ -84,7 +84,7 @@ async fn topics_made_together_are_saved_and_registered_together() {
     let told: BTreeSet<String> = told.into_iter().flat_map(|(topics, _)| topics).collect();
     assert!((0..TOPICS).all(|n| told.contains(&format!("T{n}"))));
 
-    let file = broker.handle().shared().store.root().join("config/topics.json");
+    let file = broker.backend().log.store.root().join("config/topics.json");
     let saved: TopicConfigSerializeWrapper = from_slice(&std::fs::read(file).unwrap()).unwrap();
     assert!((0..TOPICS).all(|n| saved.topic_config_table.contains_key(&format!("T{n}"))));
 }
@@ -122,11 +122,11 @@ async fn a_change_is_registered_by_itself() {
 async fn a_broker_registers_topics_that_are_more_than_a_frame() {
     let cluster = Cluster::without_brokers().await;
     let broker = cluster.start_broker("").await;
-    let shared = broker.handle().shared();
+    let backend = broker.backend();
     let name = |number: u32| format!("%RETRY%{number:0240}");
     for number in 0..28_000 {
-        shared.topics().ensure(&name(number), 1, false, 0, shared.wall(), &mut Vec::new()).unwrap();
+        backend.tables.topics().ensure(&name(number), 1, false, 0, backend.node.wall(), &mut Vec::new()).unwrap();
     }
-    shared.carry_out(vec![metaq::broker::Effect::Register]);
+    backend.tables.submit(vec![metaq::broker::Effect::Register]);
     cluster.wait_route(&name(27_999), &["broker-a"]).await;
 }

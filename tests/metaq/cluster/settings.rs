@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerConfig, BrokerRole};
 use metaq::env::real;
 use metaq::proto::remoting::{Command, Language, request};
+use metaq::server::BrokerHandle;
 use tempfile::TempDir;
 
 use crate::support::{Broker, Client, any_port, create_group, eventually, send_command, update_settings};
@@ -26,7 +26,7 @@ async fn a_setting_for_the_next_start_is_kept_and_does_not_count_yet() {
     assert_eq!((answer.code, answer.remark.as_deref()), (0, Some(remark)));
     let shown = client.settings().await;
     assert!(shown.contains("brokerClusterName=other\n") && shown.contains("maxMessageSize=100\n"), "{shown}");
-    let settings = broker.handle().shared().settings();
+    let settings = broker.backend().node.settings();
     assert_eq!(
         (settings.config.broker_cluster_name.as_str(), settings.config.max_message_size),
         ("DefaultCluster", 100)
@@ -97,7 +97,7 @@ async fn a_slave_without_an_id_does_not_start_and_a_master_has_id_0() {
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "and touched nothing");
 
     let master = Broker::start("brokerRole=SYNC_MASTER\nbrokerId=3\n").await;
-    assert_eq!(master.handle().shared().settings().config.broker_id, 0);
+    assert_eq!(master.backend().node.settings().config.broker_id, 0);
     let refused = update(&master.client().await, "brokerRole=SLAVE").await;
     assert_eq!(refused.code, 1, "it would not start again: {:?}", refused.remark);
 }
@@ -136,8 +136,8 @@ async fn members_are_told_of_changes_as_the_settings_say() {
         a.join("a", "cg", "Orders", Language::Java).await;
         b.join("b", "cg", "Orders", Language::Java).await;
         b.handle.close();
-        let shared = broker.handle().shared();
-        eventually(async || shared.connections().len() == 1).await;
+        let backend = broker.backend();
+        eventually(async || backend.connections().len() == 1).await;
         // The keeper tells members in order, so what it was told before this is done.
         a.get(create_group(r#"{"groupName":"x"}"#)).await;
         if told {
@@ -181,8 +181,8 @@ async fn requests_on_their_way_are_bounded() {
     let waiting = tool.handle.call(clock, ask.clone(), Duration::from_secs(20));
     let meanwhile = async {
         slow.wait_asked(request::GET_CONSUMER_RUNNING_INFO).await;
-        let shared = broker.handle().shared();
-        assert!(shared.other_flow.used() > 60_000);
+        let backend = broker.backend();
+        assert!(backend.node.other_flow.used() > 60_000);
         let refused = client.ask(ask.clone()).await;
         assert_eq!((refused.code, refused.remark.unwrap().starts_with("[OVERLOAD]system busy")), (2, true));
         assert_eq!(client.send("Orders", "a", &[]).await.queue_offset, 0, "sends have a budget of their own");
@@ -191,7 +191,7 @@ async fn requests_on_their_way_are_bounded() {
     };
     let (gone, ()) = futures::future::join(waiting, meanwhile).await;
     assert_eq!(gone.unwrap().code, 1, "its consumer left");
-    assert_eq!(broker.handle().shared().other_flow.used(), 0);
+    assert_eq!(broker.backend().node.other_flow.used(), 0);
 }
 
 #[tokio::test]

@@ -29,7 +29,7 @@ const ASYNC: &str = "brokerRole=ASYNC_MASTER\n";
 
 /// Waits until a slave knows whether there is a master.
 pub(super) async fn wait_master_registered(slave: &Broker, registered: bool) {
-    let role = &slave.handle().shared().role;
+    let role = &slave.backend().node.role;
     eventually(async || role.master_is_registered() == registered).await;
 }
 
@@ -69,10 +69,10 @@ async fn a_slave_registers_with_its_id_and_finds_its_master() {
     cluster.wait_members(&[1]).await;
     let master = cluster.start_broker("brokerIP2=127.0.0.3\nhaListenPort=4000\n").await;
     cluster.wait_members(&[0, 1]).await;
-    slave.handle().shared().carry_out(vec![Effect::Register]);
+    slave.backend().tables.submit(vec![Effect::Register]);
     wait_master_registered(&slave, true).await;
-    assert_eq!(slave.handle().shared().ha_address.ip().to_string(), "127.0.0.2");
-    assert_eq!(master.handle().shared().ha_address.to_string(), "127.0.0.3:4000");
+    assert_eq!(slave.backend().node.ha_address.ip().to_string(), "127.0.0.2");
+    assert_eq!(master.backend().node.ha_address.to_string(), "127.0.0.3:4000");
     master.stop().await;
     cluster.wait_members(&[1]).await;
     wait_master_registered(&slave, false).await;
@@ -94,7 +94,7 @@ async fn a_slave_takes_nothing() {
         assert_eq!(refused.code, response::SYSTEM_ERROR, "{code}");
         assert!(refused.remark.unwrap().starts_with("this broker is a slave"), "{code}");
     }
-    let end = slave.handle().shared().store.end();
+    let end = slave.backend().log.store.end();
     assert_eq!(end.0, 0, "nothing was stored");
 }
 
@@ -109,7 +109,7 @@ async fn a_slave_follows_each_change_of_its_masters_tables() {
         attributes: BTreeMap::from([("+message.type".to_owned(), "FIFO".to_owned())]),
         ..TopicConfig::new("Fifo", 4, 6)
     };
-    master.handle().shared().topics().update(vec![fifo], metaq::env::Millis(1), &mut Vec::new()).unwrap();
+    master.backend().tables.topics().update(vec![fifo], metaq::env::Millis(1), &mut Vec::new()).unwrap();
     at_master.join("c1", "cg", "Orders", Language::Java).await;
     at_master.send("Orders", "a", &[]).await;
     at_master.send("Orders", "b", &[("DELAY", "1")]).await;
@@ -276,7 +276,8 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
     let topic = "t".repeat(100);
     let long = "g".repeat(name_len);
     {
-        let mut offsets = master.handle().shared().offsets();
+        let backend = master.backend();
+        let mut offsets = backend.tables.offsets();
         for number in 0..groups {
             let group = format!("{long}{number}");
             offsets.reset(&group, (&topic, 0), number as i64, &mut Vec::new());
@@ -286,10 +287,10 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
         assert!(whole.len() > MAX_FRAME_LEN, "{} bytes", whole.len());
     }
     let slave = cluster.start_broker(SLAVE).await;
-    let copied = async || slave.handle().shared().offsets().len() >= 2 * groups;
+    let copied = async || slave.backend().tables.offsets().len() >= 2 * groups;
     eventually(copied).await;
     // The last page may still be on its way into the table.
-    let of = |broker: &Broker| broker.handle().shared().offsets().snapshot(Millis(0));
+    let of = |broker: &Broker| broker.backend().tables.offsets().snapshot(Millis(0));
     let at_master = of(&master);
     eventually(async || {
         let at_slave = of(&slave);
@@ -300,9 +301,9 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
 
 /// Waits until a slave's log ends where its master's does.
 async fn wait_copied(master: &Broker, slave: &Broker) {
-    let end = master.handle().shared().store.end();
+    let end = master.backend().log.store.end();
     // What its master may still lose is there and not shown.
-    eventually(async || slave.handle().shared().store.confirmed() >= end).await;
+    eventually(async || slave.backend().log.store.confirmed() >= end).await;
 }
 
 async fn promote(client: &Client, despite_master: bool) -> Command {
@@ -446,16 +447,16 @@ async fn a_slave_whose_promotion_failed_takes_the_tables_of_the_one_promoted_ins
     master.stop().await;
     wait_master_registered(&next, false).await;
 
-    let shared = failed.handle().shared();
+    let backend = failed.backend();
     for _ in 0..2 {
-        shared.topics().promote();
-        shared.groups().promote();
+        backend.tables.topics().promote();
+        backend.tables.groups().promote();
     }
-    shared.carry_out_now(vec![Effect::PersistTopics, Effect::PersistGroups]).await.unwrap();
+    backend.tables.apply(vec![Effect::PersistTopics, Effect::PersistGroups]).await.unwrap();
     let at_next = next.client().await;
     let failed = failed
         .restarted_after(async |_, _| {
-            next.handle().shared().promote(true, true).await.unwrap();
+            next.backend().promote(true, true).await.unwrap();
             at_next.get(delete_topic("Orders")).await;
             at_next.get(Command::request(request::DELETE_SUBSCRIPTIONGROUP).with("groupName", "cg")).await;
             cluster.wait_members(&[0]).await;
@@ -481,7 +482,7 @@ async fn an_old_master_that_comes_back_as_one_is_fenced() {
         })
         .await;
     let at_old = old.client().await;
-    eventually(async || old.handle().shared().role.is_slave()).await;
+    eventually(async || old.backend().node.role.is_slave()).await;
     assert_eq!(at_old.ask(send_command("Orders", "b", &[])).await.code, response::SYSTEM_BUSY);
     assert_eq!(at_slave.send("Orders", "b", &[]).await.queue_offset, 1);
     cluster.wait_members(&[0]).await;

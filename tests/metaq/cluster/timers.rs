@@ -57,7 +57,7 @@ async fn a_restart_keeps_what_has_a_time_of_its_own() {
     let came = client.wait_messages("cg", "Orders", 1).await;
     assert_eq!(bodies(&came), ["later"], "and nothing before it again");
     assert!(came[0].stored.since(sent) >= 1_500, "early");
-    let pending = || broker.handle().shared().timer.pending();
+    let pending = || broker.backend().timer.pending();
     eventually(async || pending() == 0).await;
 }
 

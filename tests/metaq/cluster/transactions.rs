@@ -383,7 +383,8 @@ async fn a_restart_forgets_neither_what_is_open_nor_what_has_ended() {
     let seen = eventually(async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
     assert_eq!(bodies(&seen), ["ended", "open"]);
     let broker = broker.restarted().await;
-    let offsets = broker.handle().shared().offsets();
+    let backend = broker.backend();
+    let offsets = backend.tables.offsets();
     let saved = |topic| offsets.committed_offset("CID_RMQ_SYS_TRANS", topic, 0);
     assert_eq!((saved(HALF), saved(OP)), (Some(2), Some(2)), "both queues are done with");
 }

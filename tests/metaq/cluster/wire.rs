@@ -193,14 +193,14 @@ async fn who_has_left_leaves_nothing_behind() {
             client.get(Command::request(request::UNREGISTER_CLIENT).with_ext(&header)).await;
         }
     }
-    let shared = broker.handle().shared();
+    let backend = broker.backend();
     let present = || {
-        let clients = shared.clients();
+        let clients = backend.tables.clients();
         (clients.producers.len(), clients.consumers.len())
     };
     assert_eq!(present(), (100, 20));
     clients.iter().for_each(|client| client.handle.close());
-    eventually(async || shared.connections().is_empty()).await;
+    eventually(async || backend.connections().is_empty()).await;
     assert_eq!(present(), (0, 0));
 }
 
@@ -234,7 +234,7 @@ async fn the_send_that_makes_a_topic_is_stored_first_though_its_sender_has_left(
     let mut raw = Raw::connect(&broker).await;
     raw.write(&encoded(send_command("New", "first", &[]).oneway(), 1, Serialization::Json)).await.unwrap();
     drop(raw);
-    eventually(async || broker.handle().shared().topic_directory.get("New")).await;
+    eventually(async || broker.backend().tables.topic_directory.get("New")).await;
     assert_eq!(broker.client().await.send("New", "second", &[]).await.queue_offset, 1);
 }
 
@@ -242,11 +242,11 @@ async fn the_send_that_makes_a_topic_is_stored_first_though_its_sender_has_left(
 async fn requests_to_a_client_that_does_not_read_do_not_pile_up() {
     let broker = Broker::start("").await;
     let _deaf = Raw::connect(&broker).await;
-    let peer = eventually(async || broker.handle().shared().connections().values().next().cloned()).await;
+    let peer = eventually(async || broker.backend().connections().values().next().cloned()).await;
     let large = || Command::request(1).with_body(vec![0; 4 << 20]);
     (0..16).for_each(|_| peer.send_one_way(large()).unwrap());
     let refused = peer.call(&*broker.env.clock, large(), std::time::Duration::from_secs(5)).await;
-    assert_eq!(refused.err(), Some(metaq::actors::net::CallError::Busy));
+    assert_eq!(refused.err(), Some(metaq::net::CallError::Busy));
 }
 
 fn batch_of(items: usize, shared: &str) -> Command {

@@ -101,7 +101,7 @@ async fn a_revocation_ends_waiting_pulls_and_membership() {
     let member = User::of(&broker, "billing").await;
     member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
     let revoke = async {
-        eventually(async || (broker.handle().shared().store.queue("Orders", 0)?.waiting() == 1).then_some(())).await;
+        eventually(async || (broker.backend().log.store.queue("Orders", 0)?.waiting() == 1).then_some(())).await;
         admin.creates(&broker, "bystander", &[]).await;
         member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
         admin.get(policy("billing", &["Deny Sub Topic:Orders"])).await;

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use metaq::actors::net::{ConnectionHandle, Output, Service, connect};
 use metaq::env::real;
+use metaq::net::{ConnectionHandle, Output, Service, connect};
 use metaq::proto::remoting::{Command, Head, RawFrame, Serialization, response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -34,7 +34,7 @@ async fn connections_that_say_nothing_are_freed() {
         let end = tokio::time::timeout(LIMIT, poll_fn(|cx| stream.poll_read(cx, &mut [0; 8]))).await.unwrap();
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
     }
-    eventually(async || broker.handle().shared().connections().is_empty()).await;
+    eventually(async || broker.backend().connections().is_empty()).await;
     assert_eq!(broker.client().await.send("Orders", "a", &[]).await.queue_offset, 0);
 }
 
@@ -44,9 +44,9 @@ async fn waits_that_end_leave_no_waiter() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
-    let shared = broker.handle().shared();
-    let queue = shared.store.queue("Orders", 0).unwrap();
-    let waiting = || (shared.parked_pulls.load(Ordering::Relaxed), queue.waiting());
+    let backend = broker.backend();
+    let queue = backend.log.store.queue("Orders", 0).unwrap();
+    let waiting = || (backend.long_polls.waiting(), queue.waiting());
     for _ in 0..20 {
         let pulls = (0..500).map(|_| client.pull("cg", "Orders", 1, Duration::from_millis(1)));
         assert!(join_all(pulls).await.iter().all(|answer| answer.code == response::PULL_NOT_FOUND));

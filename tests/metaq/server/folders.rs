@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::env::real;
 use metaq::proto::remoting::{Command, request};
+use metaq::server::BrokerHandle;
 use metaq::store::OpenError;
 use tempfile::TempDir;
 

@@ -82,7 +82,7 @@ async fn a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_deleted() {
         let ran = Tools::new(cluster.nameserver()).run_async(args).await;
         assert_eq!(ran.code, Some(0), "{args:?}: {ran:?}");
     }
-    assert!(broker.handle().shared().topic_directory.get("shop.orders").is_none());
+    assert!(broker.backend().tables.topic_directory.get("shop.orders").is_none());
     eventually(async || admin.route("shop.orders").await.err()).await;
     let producer = library.producer("pg").start().unwrap();
     assert!(producer.send(Outgoing::new("shop.orders", "makes no topic")).await.is_err());

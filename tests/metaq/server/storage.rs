@@ -1,6 +1,5 @@
 //! The store and its disk, below a running broker.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -42,7 +41,7 @@ async fn a_failed_append_fails_alone() {
     for n in 0..5 {
         assert_eq!(client.send("Orders", &body, &[]).await.queue_offset, sent + n);
     }
-    eventually(async || broker.handle().shared().flow.used() == 0).await;
+    eventually(async || broker.backend().node.flow.used() == 0).await;
 }
 
 /// Regression test: a clean stop while dispatch was behind lost messages for consumers. Here nothing of what was just sent is in
@@ -131,8 +130,8 @@ async fn a_stop_while_reading_moves_no_offset() {
     client.get(commit_offset("cg", 5)).await;
     let waits = client.handle.call(&*client.env.clock, pull_command("cg", "Orders", 5, LIMIT), LIMIT);
     let (ended, broker) = join(waits, async {
-        let shared = Arc::clone(broker.handle().shared());
-        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
+        let backend = broker.backend();
+        eventually(async || backend.long_polls.waiting() == 1).await;
         broker.restarted().await
     })
     .await;

@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerConfig, BrokerSettings};
 use metaq::env::{Env, real};
+use metaq::server::BrokerHandle;
 use tempfile::TempDir;
 
 use super::{ANY_DISK_SPACE, Client, LIMIT, SMALL_FILES, SMALL_INDEX, any_port, eventually, session_threads};
@@ -97,6 +97,10 @@ impl Broker {
 
     pub fn handle(&self) -> &BrokerHandle {
         &self.handle
+    }
+
+    pub fn backend(&self) -> std::sync::Arc<metaq::frontend::Backend> {
+        self.handle.backend()
     }
 
     pub async fn client(&self) -> Client {

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::actors::net::{ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service, connect};
 use metaq::env::{Env, Millis, real};
+use metaq::net::{ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service, connect};
 use metaq::proto::body::{
     ConsumerData, DelayOffsetSerializeWrapper, KvTable, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
     SubscriptionGroupWrapper, TopicConfigSerializeWrapper, from_slice, to_vec,

@@ -4,12 +4,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::Embedded;
-use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::real;
 use metaq::proto::remoting::response;
+use metaq::server::BrokerHandle;
 
 use super::faults::client_of;
 use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};

@@ -12,13 +12,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::select_all;
-use metaq::Recovery;
-use metaq::actors::broker::BrokerHandle;
 use metaq::actors::failover::Phase;
 use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
+use metaq::server::BrokerHandle;
+use metaq::server::recovery::Recovery;
 use serde_json::Value;
 
 use crate::plan::{Plan, broker_name};
@@ -171,9 +171,16 @@ impl Nodes {
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let env = self.env(node, "controller");
         let of_nameserver = self.plan.nameserver_config()?;
-        let (_nameserver, opening) =
-            metaq::start_nameserver(&env, of_nameserver, &controller, address, [].into(), Path::new(DATA), &settings)
-                .await?;
+        let (_nameserver, opening) = metaq::server::node::start_nameserver(
+            &env,
+            of_nameserver,
+            &controller,
+            address,
+            [].into(),
+            Path::new(DATA),
+            &settings,
+        )
+        .await?;
 
         let opens_in = self.board().opens_in.get(&node).copied().unwrap_or_default();
         env.clock.sleep(opens_in).await;

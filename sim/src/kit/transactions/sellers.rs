@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use metaq::actors::net::{ConnectionHandle, Output, Service, connect};
+use metaq::net::{ConnectionHandle, Output, Service, connect};
 use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::requests::CheckTransactionState;
 use metaq::proto::remoting::{Command, Head, RawFrame, request, response};

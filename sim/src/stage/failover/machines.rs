@@ -6,13 +6,13 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 
 use futures::channel::oneshot;
-use metaq::actors::broker::BrokerHandle;
 use metaq::actors::controller::Observer;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
+use metaq::server::BrokerHandle;
 
 use crate::checkers::Violation;
 use crate::cluster::{STOP_LIMIT, ended, failure_before_stop};

@@ -28,13 +28,10 @@ use self::read_back::Modelled;
 use self::rows::library::Subscriber;
 pub(crate) use self::table::Setting;
 pub use self::table::{UNDRAWN, served};
+use crate::plan::Script;
 use crate::plan::{Phase, Plan, Step, Work};
 use crate::stage::Stage;
 use crate::world::{NodeId, Verdict};
-
-// The released path of an item that has moved.
-#[doc(hidden)]
-pub use crate::plan::Script;
 
 /// The name of the checker that clients can send and consume while the cluster's health check reports `healthy` without
 /// a warning (INV-OP-4).

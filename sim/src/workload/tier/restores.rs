@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use madsim::task::JoinHandle;
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::{BrokerRole, BrokerSettings};
 use metaq::env::Env;
 use metaq::proto::remoting::{Command, own_request};
-use metaq::{Backups, FoundBackup};
+use metaq::server::BrokerHandle;
+use metaq::server::restore::Backups;
+use metaq::server::restore::FoundBackup;
 use serde_json::Value;
 
 use super::caller::{BUCKET_TIMEOUT, Caller};

@@ -106,7 +106,6 @@ pub(crate) struct DelayArguments {
     pub file: Saved,
 }
 
-#[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     log: Arc<Log>,

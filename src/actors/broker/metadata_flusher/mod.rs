@@ -63,7 +63,6 @@ pub(crate) struct FlusherArguments {
     pub registrar: RegistrarHandle,
 }
 
-#[doc(hidden)]
 pub struct State {
     arguments: FlusherArguments,
     /// The effects to apply at the next `Commit` message, which is already queued.

@@ -146,7 +146,6 @@ pub(crate) struct RegistrarArguments {
     pub role: RoleHandle,
 }
 
-#[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     tables: Arc<Tables>,

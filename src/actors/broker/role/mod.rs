@@ -13,7 +13,6 @@
 pub(crate) mod lease;
 mod owner;
 pub(crate) mod promotion;
-#[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line serves probes"))]
 pub(crate) mod serving;
 pub(crate) mod startup;
 
@@ -25,7 +24,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 pub(crate) use self::owner::RoleOwner;
 use super::handle::{PromotionRequest, RoleMessage};
 use crate::env::TaskScope;
-use crate::ha::leadership::{Event, NotPromoted};
+use crate::ha::leadership::{Event, Leadership, NotPromoted};
 
 /// Owns the broker's role, and supervises its other actors.
 pub(crate) struct Broker;
@@ -39,6 +38,8 @@ pub(crate) struct BrokerArguments {
 
 pub(crate) struct State {
     arguments: BrokerArguments,
+    /// Created at the first message, when the broker is wired up.
+    leadership: Option<Leadership>,
     /// Promotion requests. The first is running and the others wait. `inFlightRequestBytesPerBroker` bounds the queue.
     promotions: VecDeque<PromotionRequest>,
 }
@@ -53,7 +54,7 @@ impl Actor for Broker {
         _: ActorRef<RoleMessage>,
         arguments: BrokerArguments,
     ) -> Result<State, ActorProcessingErr> {
-        Ok(State { arguments, promotions: VecDeque::new() })
+        Ok(State { arguments, leadership: None, promotions: VecDeque::new() })
     }
 
     async fn handle(
@@ -63,19 +64,21 @@ impl Actor for Broker {
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
         let owner = state.arguments.owner.get().ok_or("the broker got a message before it was wired up")?;
-        let begin = |request: &PromotionRequest| {
+        let leadership = state.leadership.get_or_insert_with(|| owner.new_leadership());
+        let mut on = |event, done| owner.on(leadership, event, done);
+        let requested = |request: &PromotionRequest| {
             let PromotionRequest { despite_master, despite_others, .. } = *request;
-            owner.on(Event::PromotionRequested { despite_master, despite_others }, None)
+            Event::PromotionRequested { despite_master, despite_others }
         };
         let mut ended = match message {
-            RoleMessage::Report { event, done } => owner.on(event, done),
+            RoleMessage::Report { event, done } => on(event, done),
             RoleMessage::Promote(request) if owner.is_member() && !request.is_elected => {
                 let why = "the controllers elect this group's master: ask them, with `metaq broker promote`";
                 let _ = request.done.send(Err(NotPromoted::Refused(why.to_owned())));
                 None
             }
             RoleMessage::Promote(request) => {
-                let ended = if state.promotions.is_empty() { begin(&request) } else { None };
+                let ended = if state.promotions.is_empty() { on(requested(&request), None) } else { None };
                 state.promotions.push_back(request);
                 ended
             }
@@ -84,7 +87,7 @@ impl Actor for Broker {
             if let Some(request) = state.promotions.pop_front() {
                 let _ = request.done.send(result);
             }
-            ended = state.promotions.front().and_then(begin);
+            ended = state.promotions.front().and_then(|request| on(requested(request), None));
         }
         Ok(())
     }

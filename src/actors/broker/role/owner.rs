@@ -1,7 +1,7 @@
 //! Executes the commands of `ha::leadership` for the `Broker` actor, without waiting for any I/O.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
@@ -15,7 +15,7 @@ use crate::actors::broker::promotion_record::forget_role;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::timed::TimerHandle;
-use crate::actors::state::{Log, Node, Replication, Tables, lock};
+use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::env::spawn;
 use crate::ha::leadership::{Command, Event, Leadership, NotPromoted};
@@ -26,7 +26,7 @@ use crate::proto::PhysicalOffset;
 /// How often a slave without a master asks the NameServers for one.
 const MASTER_LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The state of the `Broker` actor, and the addresses of the children that it directs.
+/// What the `Broker` actor works on, and the addresses of the children that it directs.
 pub(crate) struct RoleOwner {
     node: Arc<Node>,
     log: Arc<Log>,
@@ -38,9 +38,6 @@ pub(crate) struct RoleOwner {
     pub promotion: PromotionHandle,
     pub delay: DelayHandle,
     pub timer: TimerHandle,
-    /// The rules for role changes. They are behind a mutex only because public methods of `Shared` use them
-    /// synchronously, outside the actor.
-    leadership: Mutex<Leadership>,
 }
 
 impl RoleOwner {
@@ -63,7 +60,6 @@ impl RoleOwner {
             promotion: PromotionHandle::default(),
             delay: DelayHandle::default(),
             timer: TimerHandle::default(),
-            leadership: Mutex::new(Leadership::new(node.role.clone()).for_member(node.member().is_some())),
         })
     }
 
@@ -72,20 +68,22 @@ impl RoleOwner {
         self.node.member().is_some()
     }
 
-    pub(crate) fn leadership(&self) -> MutexGuard<'_, Leadership> {
-        lock(&self.leadership)
+    /// The rules for this broker's role changes, in their first state.
+    pub(super) fn new_leadership(&self) -> Leadership {
+        Leadership::new(self.node.role.clone()).for_member(self.is_member())
     }
 
     /// Passes `event` to the rules, executes their commands, and notifies `done`. If the event ends a promotion,
     /// returns its result.
-    pub(crate) fn on(
+    pub(super) fn on(
         &self,
+        leadership: &mut Leadership,
         event: Event,
         mut done: Option<oneshot::Sender<()>>,
     ) -> Option<Result<Promoted, NotPromoted>> {
         let mut commands = Vec::new();
         let mut promotion = None;
-        self.leadership().on(event, self.node.now(), &mut commands);
+        leadership.on(event, self.node.now(), &mut commands);
         for command in commands {
             match command {
                 Command::Follow { master, replaced } => self.follow(master, replaced),

@@ -85,7 +85,6 @@ pub(crate) struct MetadataSyncArguments {
     pub delay: DelayHandle,
 }
 
-#[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     poller: Poller,

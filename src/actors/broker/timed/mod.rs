@@ -32,7 +32,7 @@ use crate::store::{ConsumeQueue, Trouble};
 pub(super) use apache::Apache;
 pub use apache::Progress as ApacheProgress;
 use open::Recovered;
-pub use status::{RECALLS_PER_SECOND_MAX, TimerStatus};
+pub use status::TimerStatus;
 
 /// How often the timer checks whether the timed messages that it copied to their real topics are fsynced. Only then
 /// does it record them as delivered in the timer log.
@@ -94,7 +94,6 @@ pub(crate) struct TimerArguments {
     pub status: Arc<TimerStatus>,
 }
 
-#[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     log: Arc<Log>,

@@ -194,7 +194,6 @@ pub(crate) struct TransactionArguments {
     pub half_messages: Arc<HalfMessages>,
 }
 
-#[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     log: Arc<Log>,

@@ -39,7 +39,7 @@ async fn counts_of_the_day_are_the_messages_of_applications() {
     assert_eq!([&table["msgPutTotalTodayNow"], &table["msgGetTotalTodayNow"]], ["12", "12"]);
     let stats = json_of(&cluster, "cluster stats").await;
     assert_eq!([&stats[0]["inToday"], &stats[0]["outToday"]], [12, 12]);
-    assert_eq!(stats[0]["logBytes"], broker.handle().shared().store.end().0);
+    assert_eq!(stats[0]["logBytes"], broker.backend().log.store.end().0);
 
     client.join("member", "cg", "Orders", metaq::proto::remoting::Language::Java).await;
     broker.handle().registered().await;
@@ -55,7 +55,7 @@ async fn audit_counts_only_send_ok_as_acknowledged() {
     let history = cluster.directory().join("history");
     let args = ["audit", "run", "--topic", "T", "--seconds", "0.5", "--consumers", "0", "--record-only", "--history"];
     let ran = cluster.run_async(&[&args[..], &[history.to_str().unwrap()]].concat()).await;
-    assert!(broker.handle().shared().store.statistics().messages_appended > 0, "{ran:?}");
+    assert!(broker.backend().log.store.statistics().messages_appended > 0, "{ran:?}");
     assert!(ran.err.lines().any(|line| line.starts_with("0 messages acknowledged, ")), "{ran:?}");
     assert!(ran.err.contains("not SEND_OK"), "{ran:?}");
 }
@@ -65,7 +65,8 @@ async fn audit_counts_only_send_ok_as_acknowledged() {
 async fn put_latencies_are_measured() {
     let broker = Broker::start("brokerRole=SYNC_MASTER\ninSyncReplicas=2\nslaveTimeout=200\n").await;
     let client = broker.client().await;
-    let quorum = broker.handle().shared().ha.quorum();
+    let backend = broker.backend();
+    let quorum = backend.replication.ha.quorum();
     let slave = metaq::ha::replicas::SlaveId::Broker(1);
     quorum.connected(slave, 1, "127.0.0.1:1".to_owned(), true);
     quorum.acked(slave, 1, 0);

@@ -139,7 +139,7 @@ async fn a_killed_slave_is_a_warning_and_still_counts() {
     let slave = cluster.start_broker("slave", &set_flags(&["brokerName=broker-a", "brokerId=1", "brokerRole=SLAVE"]));
     let stats = eventually(async || {
         let stats = json_of(&cluster, "cluster stats").await;
-        let is_known = !master.handle().shared().replica_group.get().slaves.is_empty();
+        let is_known = !master.backend().replication.group.get().slaves.is_empty();
         (is_known && stats[0]["inSync"] == "1 of 1" && stats[1]["inSync"] == "yes").then_some(stats)
     })
     .await;

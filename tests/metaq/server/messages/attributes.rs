@@ -16,7 +16,7 @@ async fn attributes_that_are_not_served_are_refused_by_name() {
     let refused = client.ask(create_topic("Orders", 1, "+cleanup.policy=COMPACTION")).await;
     assert_ne!(refused.code, response::SUCCESS);
     assert!(refused.remark.unwrap().contains("cleanup.policy=COMPACTION is not supported"));
-    assert!(broker.handle().shared().topic_directory.get("Orders").is_none());
+    assert!(broker.backend().tables.topic_directory.get("Orders").is_none());
     client.get(create_topic("Orders", 1, "+reserve.time=-1,+cleanup.policy=DELETE,+queue.type=SimpleCQ")).await;
     let group = json!({"groupName": "cg", "attributes": {"+priority.factor": "101"}}).to_string();
     let refused = client.ask(create_group(group)).await;
@@ -77,8 +77,11 @@ async fn such_a_topic_can_be_updated_and_a_slave_copies_it() {
 
     let slave = cluster.start_broker("brokerRole=SLAVE\nbrokerId=1\nslaveReadEnable=true\n").await;
     client.get(create_topic("Young", 1, "")).await;
-    let shared = slave.handle().shared();
-    eventually(async || shared.topic_directory.get("Young").filter(|_| shared.store.stored_end("Old", 0) == 1)).await;
+    let backend = slave.backend();
+    eventually(async || {
+        backend.tables.topic_directory.get("Young").filter(|_| backend.log.store.stored_end("Old", 0) == 1)
+    })
+    .await;
     let at_slave = slave.client().await;
     let config = ask_json(&at_slave, Command::request(request::GET_TOPIC_CONFIG).with("topic", "Old")).await;
     assert_eq!(config["attributes"], stored);

@@ -57,7 +57,7 @@ async fn fill_segments(client: &Client) {
 }
 
 async fn wait_deleted(broker: &Broker, below: u64) {
-    eventually(async || broker.handle().shared().store.min().0 >= below).await;
+    eventually(async || broker.backend().log.store.min().0 >= below).await;
 }
 
 fn to_queue(queue_id: i32, body: &str, properties: &[(&str, &str)]) -> Command {
@@ -95,7 +95,7 @@ async fn a_message_in_a_long_level_outlives_its_segment() {
     fill_segments(&client).await;
     let broker = broker.restarted().await;
     wait_deleted(&broker, SEGMENT).await;
-    assert_eq!(broker.handle().shared().store.stored_end("Orders", 0), 0, "delivered early");
+    assert_eq!(broker.backend().log.store.stored_end("Orders", 0), 0, "delivered early");
 
     let broker = restarted_at(broker, &ahead_ms, 7 * 24 * HOUR_MS).await;
     let came = read(&broker.client().await, "Orders", 0, 2).await;
@@ -154,7 +154,7 @@ async fn reserve_time_keeps_the_oldest_message_of_any_queue() {
         let broker = restarted_at(broker, &ahead_ms, HOUR_MS).await;
         wait_deleted(&broker, segment).await;
         broker.env.clock.sleep(Duration::from_millis(300)).await;
-        assert_eq!(broker.handle().shared().store.min().0, segment);
+        assert_eq!(broker.backend().log.store.min().0, segment);
     }
 }
 
@@ -195,7 +195,7 @@ async fn a_transaction_stays_open_while_its_producer_group_is_away() {
     let broker = restarted_at(broker, &ahead_ms, HOUR_MS).await;
     let client = broker.client().await;
     client.produce_as("producer", "pg").await;
-    let is_given_up = || broker.handle().shared().store.stored_end("TRANS_CHECK_MAX_TIME_TOPIC", 0) > 0;
+    let is_given_up = || broker.backend().log.store.stored_end("TRANS_CHECK_MAX_TIME_TOPIC", 0) > 0;
     let is_checked = || !client.asked(request::CHECK_TRANSACTION_STATE).is_empty();
     eventually(async || is_given_up() || is_checked()).await;
     assert!(!is_given_up());
@@ -244,7 +244,7 @@ async fn a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
     client.get(create_topic("Orders", 4, "")).await;
     client.get(commit(&half)).await;
     client.get(create_topic("Orders", 5, "")).await;
-    let store = Arc::clone(&broker.handle().shared().store);
+    let store = Arc::clone(&broker.backend().log.store);
     let mut ops = Vec::new();
     store.entries(&store.queue("RMQ_SYS_TRANS_OP_HALF_TOPIC", 0).unwrap(), QueueOffset(0), 1, &mut ops).unwrap();
     drop(store);
@@ -261,7 +261,7 @@ async fn a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
     };
     let broker = broker.restarted_after(crash).await;
     broker.client().await.ask(commit(&half)).await;
-    let store = &broker.handle().shared().store;
+    let store = &broker.backend().log.store;
     assert_eq!(
         (0..8).map(|queue_id| store.stored_end("Orders", queue_id)).collect::<Vec<_>>(),
         [0, 0, 0, 65, 0, 0, 0, 0]
@@ -314,7 +314,7 @@ async fn a_timed_message_counts_once_also_if_it_is_written_again_or_recalled_twi
     // Each restart comes after the timer's window of two days. The first records then leave the range that is read.
     let mut broker = broker;
     for rolls in 1..=3 {
-        let timer_end = |broker: &Broker| broker.handle().shared().store.stored_end("rmq_sys_wheel_timer", 0);
+        let timer_end = |broker: &Broker| broker.backend().log.store.stored_end("rmq_sys_wheel_timer", 0);
         let before = timer_end(&broker);
         broker = restarted_at(broker, &ahead_ms, rolls * 49 * HOUR_MS).await;
         eventually(async || timer_end(&broker) >= before + 4).await;

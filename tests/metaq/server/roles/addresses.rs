@@ -34,7 +34,7 @@ async fn a_host_name_is_advertised_as_written() {
 
     master.stop().await;
     // It has to know itself among the members, or it would ask itself to leave the old master.
-    slave.handle().shared().promote(true, false).await.unwrap();
+    slave.backend().promote(true, false).await.unwrap();
     slave.handle().registered().await;
     slave.stop().await;
     cluster.wait_route("TBW102", &[]).await;

@@ -74,9 +74,9 @@ async fn a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_bro
         let print = printed("broker", &accepted, &[]);
         let remark = client.get(update_settings(&accepted)).await.remark.unwrap_or_default();
         let started = Broker::start(&accepted).await;
-        let shared = started.handle().shared();
-        let mut running = BrokerSettings::from(shared.settings().config.clone());
-        running.extra = ExtraConfig::clone(&shared.extra());
+        let backend = started.backend();
+        let mut running = BrokerSettings::from(backend.node.settings().config.clone());
+        running.extra = ExtraConfig::clone(&backend.node.settings().extra);
         assert_same(&taken, given, &print, &remark, [&client.settings().await, &running.to_properties()]);
         started.stop().await;
         ever_taken.extend(taken);

@@ -2,9 +2,9 @@
 
 use std::net::{SocketAddr, TcpStream};
 
-use metaq::actors::broker::BrokerHandle;
 use metaq::config::broker::BrokerSettings;
 use metaq::env::real;
+use metaq::server::BrokerHandle;
 use tempfile::TempDir;
 
 use super::{assert_refused, printed, value};

@@ -33,7 +33,7 @@ async fn a_request_for_a_missing_feature_is_refused() {
     assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "restart required for: bindAddress").await;
     let shown = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
     assert!(String::from_utf8(shown.body).unwrap().contains("bindAddress=127.0.0.2\n"));
-    assert_eq!(broker.handle().shared().extra().bind_address, "127.0.0.1");
+    assert_eq!(broker.backend().node.settings().extra.bind_address, "127.0.0.1");
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Violation;
-use crate::audit::history::{Event, Queue, Timed};
+use metaq::audit::history::{Event, Queue, Timed};
 
 type GroupQueue<'a> = (&'a Arc<str>, &'a Queue);
 

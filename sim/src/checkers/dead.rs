@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::Violation;
-use crate::audit::history::Event;
+use metaq::audit::history::Event;
 
 /// The name under which violations are reported. Each attempt to send a message back may store one dead letter.
 const NAME: &str = "failed messages end as dead letters";

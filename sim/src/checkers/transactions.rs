@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Violation;
-use crate::audit::history::{Event, Place};
+use metaq::audit::history::{Event, Place};
 
 /// The name under which violations are reported. Under ASYNC_FLUSH, a power cut may lose what was acknowledged since
 /// the last fsync, and a committed message may then reappear at another offset. Neither is a violation.

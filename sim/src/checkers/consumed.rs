@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::Violation;
-use crate::audit::history::{Event, Message, Place};
+use metaq::audit::history::{Event, Message, Place};
 
 /// Checks that `group` consumed every acknowledged message, from its queue or from the retry queue. The simulator
 /// allows the group 5 s for this after queues have moved between its consumers, and 180 s after a period of injected

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Violation;
-use crate::audit::history::{Event, Timed};
-use crate::proto::message::names;
+use metaq::audit::history::{Event, Timed};
+use metaq::proto::message::names;
 
 /// The name under which a lost timed message is reported. Under ASYNC_FLUSH, a crash may lose a send or a recall that
 /// was not fsynced, which is no violation. If it loses only the copy that the timer wrote to the destination queue, the

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Violation;
-use crate::audit::history::Event;
+use metaq::audit::history::Event;
 
 /// The name under which violations are reported. Duplicate deliveries are no violation.
 const NAME: &str = "a filtered group gets exactly what matches";

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Violation;
-use crate::audit::history::{Event, Message};
+use metaq::audit::history::{Event, Message};
 
 /// The name under which this checker's violations are reported.
 const NAME: &str = "messages of a key keep their order";

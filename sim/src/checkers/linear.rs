@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Violation;
-use crate::audit::history::Event;
+use metaq::audit::history::Event;
 
 /// The name under which violations are reported. A write without a response may or may not have taken effect.
 const NAME: &str = "registers are linearizable";

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Violation;
-use crate::audit::history::{Event, Timed};
+use metaq::audit::history::{Event, Timed};
 
 /// Checks that once a topic's creation was acknowledged, every later lookup finds the topic, even after crashes.
 pub fn topics_kept(history: &[Event]) -> Result<(), Violation> {
