@@ -94,6 +94,11 @@ pub(crate) fn client_options() -> ClientOptions {
     tls().into_iter().fold(ClientOptions::new(), ClientOptions::tls)
 }
 
+/// The options of a client that logs in as `admin`, if the run has users.
+pub(crate) fn admin_options() -> ClientOptions {
+    credentials("admin").into_iter().fold(client_options(), ClientOptions::credentials)
+}
+
 /// Opens a remoting connection.
 pub(crate) async fn connect(env: &Env, address: &str) -> io::Result<Box<dyn Stream>> {
     let stream = env.net.connect(address).await?;

@@ -78,19 +78,6 @@ pub async fn run(
     dispatch(command, Line { env, nameservers, options, words, caller: Rc::new(Notes(note)) }).await
 }
 
-/// [`run`] for `broker replace`.
-///
-/// # Errors
-/// Those of the command.
-pub async fn replace(
-    env: Env,
-    connection: (String, ClientOptions),
-    words: &[&str],
-    note: impl Fn(&str) + 'static,
-) -> Result<()> {
-    run(env, connection, ("broker replace", words), note).await.map(drop)
-}
-
 /// Whether this error makes a command exit with code 1.
 pub fn is_refusal(error: &anyhow::Error) -> bool {
     matches!(failure::kind(error), Kind::Refused | Kind::NotFound)

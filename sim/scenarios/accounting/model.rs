@@ -5,8 +5,6 @@ use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
 
-use futures::channel::oneshot;
-use metaq::client::ClientOptions;
 use metaq::proto::remoting::Command;
 use serde_json::Value;
 
@@ -14,6 +12,7 @@ use super::account::{Account, Cause, NO_SKIP};
 use super::member::{Got, Kind, Member, offset_in};
 use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
+use crate::kit::operator::Operator;
 use crate::payload::body_of;
 use crate::plan::broker_name;
 use crate::random::Stream;
@@ -304,16 +303,7 @@ impl Model {
 
     /// Runs a command of `metaq`, which has to succeed, and returns its result.
     pub async fn command(&self, name: &'static str, words: &[&str]) -> Result<Value, Violation> {
-        let admin = self.stage.clients.admin;
-        let env = self.world.env(admin);
-        let connection = (self.stage.nameservers().join(";"), ClientOptions::default());
-        let owned = Vec::from_iter(words.iter().map(ToString::to_string));
-        let (done, outcome) = oneshot::channel();
-        self.world.spawn_local(admin, move || async move {
-            let words = Vec::from_iter(owned.iter().map(String::as_str));
-            drop(done.send(metaq::simulated::run(env, connection, (name, &words), |_: &str| {}).await));
-        });
-        outcome.await.expect("the administrator's machine does not fail").map_err(|error| {
+        Operator::of(&self.stage).run_in_task(name, words).await.map_err(|error| {
             let finding = format!("`metaq {name} {}` fails with {error:#}", words.join(" "));
             Violation::new("an administrator's request is carried out", finding)
         })

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 
-use super::operator::{Operator, eventually, finding_of};
+use super::testbed::{Testbed, eventually, finding_of};
 use super::traffic::{FIFO, PLAIN, READERS};
 use super::{FOLLOWS, WORKS};
 use crate::interruptions::Step;
@@ -26,15 +26,15 @@ const BEGINS_AFTER_MS: [u64; 4] = [0, 5, 100, 1_500];
 /// Long enough for slaves to learn that the last messages are confirmed.
 const SLAVES_KNOW: Duration = Duration::from_secs(2);
 
-pub(super) async fn run_during_elections(mut operator: Operator) -> Verdict {
-    let world = operator.hosts.world.clone();
+pub(super) async fn run_during_elections(mut testbed: Testbed) -> Verdict {
+    let world = testbed.hosts.world.clone();
     let mut random = world.random("elections");
     for (round, cause) in [Cause::Kill, Cause::PowerCut, Cause::Promotion].into_iter().enumerate() {
-        operator.prepare(&[Step::Fill(PLAIN.to_owned())]).await?;
+        testbed.prepare(&[Step::Fill(PLAIN.to_owned())]).await?;
         world.sleep(SLAVES_KNOW).await;
         let group = random.below(GROUPS as u64) as usize;
         let broker = broker_name(group);
-        let host = operator.host_of_master(group).await.map_err(finding_of(WORKS))?;
+        let host = testbed.host_of_master(group).await.map_err(finding_of(WORKS))?;
         let queues = round + 2;
         let mut lines = lines(&broker);
         match cause {
@@ -46,13 +46,13 @@ pub(super) async fn run_during_elections(mut operator: Operator) -> Verdict {
             lines.push(format!("topic update {FIFO} --queues {queues} --ordered pause --settle 300ms"));
             world.sleep(Duration::from_millis(*random.pick(&BEGINS_AFTER_MS))).await;
         }
-        operator.note(&format!("commands begin: {cause:?} at {broker}"));
-        run_all(&operator, &lines, GROUPS * (round + 1)).await.map_err(finding_of(FOLLOWS))?;
+        testbed.note(&format!("commands begin: {cause:?} at {broker}"));
+        run_all(&testbed, &lines, GROUPS * (round + 1)).await.map_err(finding_of(FOLLOWS))?;
 
         world.boot(host);
-        operator.await_whole(GROUPS).await.map_err(finding_of(WORKS))?;
+        testbed.await_whole(GROUPS).await.map_err(finding_of(WORKS))?;
         if cause != Cause::Promotion {
-            let checked = eventually(&world, async || check_key_queues(&operator, queues).await).await;
+            let checked = eventually(&world, async || check_key_queues(&testbed, queues).await).await;
             checked.map_err(finding_of(FOLLOWS))?;
         }
     }
@@ -75,15 +75,15 @@ fn lines(broker: &str) -> Vec<String> {
     ]
 }
 
-async fn run_all(operator: &Operator, lines: &[String], messages: usize) -> Result<()> {
-    let results = try_join_all(lines.iter().map(|line| operator.run(line))).await?;
+async fn run_all(testbed: &Testbed, lines: &[String], messages: usize) -> Result<()> {
+    let results = try_join_all(lines.iter().map(|line| testbed.run(line))).await?;
     let read = results[0].as_array().map_or(0, Vec::len);
     ensure!(read == messages, "`{}` shows {read} of {messages} messages", lines[0]);
     Ok(())
 }
 
-async fn check_key_queues(operator: &Operator, queues: usize) -> Result<()> {
-    let list = operator.run(&format!("topic order {FIFO}")).await?;
+async fn check_key_queues(testbed: &Testbed, queues: usize) -> Result<()> {
+    let list = testbed.run(&format!("topic order {FIFO}")).await?;
     let updated = list.as_array().into_iter().flatten().filter(|row| row["queues"] == queues).count();
     ensure!(updated == GROUPS, "after `topic update --queues {queues}`, the key queues are {list}");
     Ok(())

@@ -2,7 +2,7 @@
 //! Then it runs again for each point among its requests, and meets a mishap there.
 
 mod election;
-mod operator;
+mod testbed;
 mod rolling;
 mod servers;
 mod table;
@@ -15,15 +15,15 @@ use std::future::Future;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use futures::channel::oneshot;
 
-use self::operator::Operator;
+use self::testbed::Testbed;
 use self::trial::Trials;
 use super::{Scenario, Subject};
 use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::interruptions::{Interruptions, Mishap, Points};
 use crate::kit::hosts::Hosts;
+use crate::kit::operator::work_on;
 use crate::plan::Plan;
 use crate::security::Security;
 use crate::world::{Verdict, World};
@@ -111,30 +111,25 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let Some(interruptions) = plan.interruptions.clone() else {
         return Err(Violation::new("a plan can run", "this scenario needs `interruptions`"));
     };
-    as_operator(world, plan, move |operator| run_cases(operator, interruptions)).await
+    as_operator(world, plan, move |testbed| run_cases(testbed, interruptions)).await
 }
 
 /// Starts the hosts, and runs `story` on the operator's machine.
-async fn as_operator<F: Future<Output = Verdict>>(
+async fn as_operator<F: Future<Output = Verdict> + 'static>(
     world: World,
     plan: Arc<Plan>,
-    story: impl FnOnce(Operator) -> F + Send + 'static,
+    story: impl FnOnce(Testbed) -> F + Send + 'static,
 ) -> Verdict {
     let hosts = Hosts::start(&world, &plan);
     let node = world.add_node("operator");
-    let (done, verdict) = oneshot::channel();
-    world.spawn_local(node, move || async move {
-        let played = async { story(Operator::start(hosts, node).await?).await };
-        drop(done.send(played.await));
-    });
-    verdict.await.expect("the operator's machine does not fail")
+    work_on(&world, node, move || async move { story(Testbed::start(hosts, node).await?).await }).await
 }
 
 /// Goes on after a point has failed. The verdict has the checker of the first failure, and the findings of all.
-async fn run_cases(mut operator: Operator, interruptions: Interruptions) -> Verdict {
+async fn run_cases(mut testbed: Testbed, interruptions: Interruptions) -> Verdict {
     let mut failures: Vec<Violation> = Vec::new();
     for case in &interruptions.cases {
-        let mut trials = Trials::new(&mut operator, case);
+        let mut trials = Trials::new(&mut testbed, case);
         failures.extend(trials.run(&interruptions.mishaps, &interruptions.points).await);
     }
     let Some((first, others)) = failures.split_first() else { return Ok(()) };

@@ -10,8 +10,8 @@ use metaq::proto::body::TopicRouteData;
 use metaq::proto::body::permission::{is_readable, is_writable};
 use metaq::proto::message::record::{BodyCrc, iterate};
 
-use super::operator::{eventually, finding_of};
 use super::servers::{Servers, master_of};
+use super::testbed::{eventually, finding_of};
 use super::{FINISHES, KEYS_STAY, NOT_STRANDED};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pull, SendMessage};

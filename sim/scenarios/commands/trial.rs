@@ -8,9 +8,9 @@ use futures::FutureExt;
 use futures::future::{Either, select};
 use serde_json::Value;
 
-use super::operator::{Operator, Running, eventually, finding_of};
 use super::servers::master_of;
 use super::tap::Position;
+use super::testbed::{Running, Testbed, eventually, finding_of};
 use super::traffic::{FIFO, PLAIN, Traffic};
 use super::{FINISHES, REPORTED, WORKS, views};
 use crate::checkers::Violation;
@@ -38,7 +38,7 @@ enum Aim {
 }
 
 pub(super) struct Trials<'a> {
-    operator: &'a mut Operator,
+    testbed: &'a mut Testbed,
     case: &'a Case,
     world: World,
     random: Stream,
@@ -51,11 +51,11 @@ pub(super) struct Trials<'a> {
 }
 
 impl<'a> Trials<'a> {
-    pub fn new(operator: &'a mut Operator, case: &'a Case) -> Self {
-        let world = operator.hosts.world.clone();
+    pub fn new(testbed: &'a mut Testbed, case: &'a Case) -> Self {
+        let world = testbed.hosts.world.clone();
         let random = world.random(&case.line);
         Trials {
-            operator,
+            testbed,
             case,
             world,
             random,
@@ -119,7 +119,7 @@ impl<'a> Trials<'a> {
     }
 
     async fn trial(&mut self, aim: Option<Aim>) -> Verdict {
-        self.operator.note(&self.story);
+        self.testbed.note(&self.story);
         let verdict = self.under_traffic(aim).boxed_local().await;
         verdict.map_err(|it| Violation::new(it.checker, format!("{}: {}", self.story, it.finding)))
     }
@@ -127,7 +127,7 @@ impl<'a> Trials<'a> {
     async fn under_traffic(&mut self, aim: Option<Aim>) -> Verdict {
         self.prepare().await?;
         let may_move_keys = self.case.line.contains("--ordered pause");
-        let mut traffic = Traffic::new(&self.operator.hosts, self.operator.node, may_move_keys);
+        let mut traffic = Traffic::new(&self.testbed.hosts, self.testbed.node, may_move_keys);
         // A command waits only for consumer groups that have offsets.
         if may_move_keys || self.case.removes.is_some() {
             traffic.drain(FIFO).await?;
@@ -148,17 +148,17 @@ impl<'a> Trials<'a> {
     /// A former master cannot take over until it has rejoined its in-sync set.
     async fn prepare(&mut self) -> Verdict {
         if !self.case.places_masters {
-            return self.operator.prepare(&self.case.prepare).await;
+            return self.testbed.prepare(&self.case.prepare).await;
         }
-        self.operator.await_whole(1).await.map_err(finding_of(WORKS))?;
-        self.operator.prepare(&self.case.prepare).await?;
-        self.operator.await_whole(1).await.map_err(finding_of(WORKS))
+        self.testbed.await_whole(1).await.map_err(finding_of(WORKS))?;
+        self.testbed.prepare(&self.case.prepare).await?;
+        self.testbed.await_whole(1).await.map_err(finding_of(WORKS))
     }
 
     async fn undisturbed(&mut self) -> Result<()> {
-        self.operator.await_caught_up().await?;
+        self.testbed.await_caught_up().await?;
         self.before = self.steady_state().await?;
-        let running = self.operator.launch(&self.case.line, self.case.logins.first());
+        let running = self.testbed.launch(&self.case.line, self.case.logins.first());
         let tap = running.tap.clone();
         self.outcome(running).await?;
         self.points = tap.points();
@@ -169,11 +169,11 @@ impl<'a> Trials<'a> {
 
     async fn disturbed(&mut self, aim: Aim) -> Verdict {
         self.await_state(self.before.clone()).await.context("after the preparation").map_err(finding_of(WORKS))?;
-        let mut stale = Traffic::new(&self.operator.hosts, self.operator.node, false);
+        let mut stale = Traffic::new(&self.testbed.hosts, self.testbed.node, false);
         let (mishap, outcome) = match aim {
             Aim::Request(position, mishap) => (mishap, self.interrupt(position, mishap, &mut stale).await),
             Aim::Master(group) => {
-                let host = self.operator.host_of_master(group).await.map_err(finding_of(WORKS))?;
+                let host = self.testbed.host_of_master(group).await.map_err(finding_of(WORKS))?;
                 (Mishap::LostMaster, self.run_without(host).await)
             }
         };
@@ -184,8 +184,8 @@ impl<'a> Trials<'a> {
         };
         self.world.sleep(TAKES_EFFECT).await;
         if has_lost_host || self.case.places_masters {
-            self.operator.hosts.nodes.iter().for_each(|host| self.world.boot(*host));
-            self.operator.await_whole(1).await.map_err(finding_of(WORKS))?;
+            self.testbed.hosts.nodes.iter().for_each(|host| self.world.boot(*host));
+            self.testbed.await_whole(1).await.map_err(finding_of(WORKS))?;
         }
         if mishap == Mishap::StaleSend {
             stale.drain(PLAIN).await?;
@@ -208,16 +208,16 @@ impl<'a> Trials<'a> {
         self.story += &format!(", {} at {:.3?}", self.world.name(host), self.world.now());
         let delay_us = *self.random.pick(&BEGINS_AFTER_US);
         self.world.sleep(Duration::from_micros(delay_us)).await;
-        self.outcome(self.operator.launch(&self.case.line, self.case.logins.first())).await
+        self.outcome(self.testbed.launch(&self.case.line, self.case.logins.first())).await
     }
 
     /// Runs the line into its mishap, and returns how it has ended.
     async fn interrupt(&mut self, position: Position, mishap: Mishap, stale: &mut Traffic) -> Result<()> {
         let old_routes = match mishap {
-            Mishap::StaleSend => self.operator.servers.brokers().await?,
+            Mishap::StaleSend => self.testbed.servers.brokers().await?,
             _ => Vec::new(),
         };
-        let mut running = self.operator.launch(&self.case.line, self.case.logins.first());
+        let mut running = self.testbed.launch(&self.case.line, self.case.logins.first());
         let struck = match select(running.tap.arm(position, mishap), &mut running.outcome).await {
             Either::Left((struck, _)) => struck?,
             // It has polled less often than the undisturbed run.
@@ -228,7 +228,7 @@ impl<'a> Trials<'a> {
         match mishap {
             Mishap::End => {
                 self.world.sleep(TAKES_EFFECT).await;
-                self.operator.clear_terminal();
+                self.testbed.clear_terminal();
                 bail!("it was killed");
             }
             Mishap::LostResponse => {}
@@ -237,7 +237,7 @@ impl<'a> Trials<'a> {
                 let delay_us = *self.random.pick(&HOST_LOST_AFTER_US);
                 self.world.sleep(Duration::from_micros(delay_us)).await;
                 let is_asked = |host: &NodeId| IpAddr::V4(self.world.ip(*host)) == struck.host;
-                self.world.kill(self.operator.hosts.nodes.iter().copied().find(is_asked).expect("only hosts serve"));
+                self.world.kill(self.testbed.hosts.nodes.iter().copied().find(is_asked).expect("only hosts serve"));
             }
             Mishap::StaleSend => {
                 self.world.sleep(TAKES_EFFECT).await;
@@ -252,7 +252,7 @@ impl<'a> Trials<'a> {
 
     async fn outcome(&self, running: Running) -> Result<()> {
         let ended = select(running.outcome, self.world.sleep(COMMAND_LIMIT)).await;
-        self.operator.clear_terminal();
+        self.testbed.clear_terminal();
         let last_line = running.last_line.lock().expect("no holder panics").clone();
         match ended {
             Either::Left((outcome, _)) => outcome?.map(drop),
@@ -275,7 +275,7 @@ impl<'a> Trials<'a> {
 
     /// The text of each row of health that is not `ok`.
     async fn findings(&self) -> Result<Vec<String>> {
-        let rows = self.operator.run("cluster health").await?;
+        let rows = self.testbed.run("cluster health").await?;
         let troubled = rows.as_array().into_iter().flatten().filter(|row| row["state"] != "ok");
         Ok(troubled.filter_map(|row| row["what"].as_str()).map(str::to_owned).collect())
     }
@@ -286,10 +286,10 @@ impl<'a> Trials<'a> {
         if case.toggles && self.state().await? == self.after && self.unfinished().await?.is_none() {
             return Ok(());
         }
-        let mut outcome = self.outcome(self.operator.launch(&case.line, case.logins.first())).await;
+        let mut outcome = self.outcome(self.testbed.launch(&case.line, case.logins.first())).await;
         for login in case.logins.iter().skip(1) {
             if outcome.is_err() {
-                outcome = self.outcome(self.operator.launch(&case.line, Some(login))).await;
+                outcome = self.outcome(self.testbed.launch(&case.line, Some(login))).await;
             }
         }
         let repeat = match outcome {
@@ -308,7 +308,7 @@ impl<'a> Trials<'a> {
     }
 
     async fn state(&mut self) -> Result<Vec<Value>> {
-        views::read(self.operator, &self.case.views).await
+        views::read(self.testbed, &self.case.views).await
     }
 
     async fn steady_state(&mut self) -> Result<Vec<Value>> {

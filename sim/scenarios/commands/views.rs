@@ -5,39 +5,39 @@ use metaq::proto::body::{BrokerData, from_slice};
 use metaq::proto::remoting::{Command, own_request, request};
 use serde_json::{Value, json};
 
-use super::operator::Operator;
 use super::servers::master;
+use super::testbed::Testbed;
 use crate::interruptions::{Source, View};
 
 /// One value for each view.
-pub(super) async fn read(operator: &mut Operator, views: &[View]) -> Result<Vec<Value>> {
-    let brokers = operator.servers.brokers().await?;
+pub(super) async fn read(testbed: &mut Testbed, views: &[View]) -> Result<Vec<Value>> {
+    let brokers = testbed.servers.brokers().await?;
     let mut state = Vec::new();
     for view in views {
-        state.push(read_one(operator, &brokers, view).await?);
+        state.push(read_one(testbed, &brokers, view).await?);
     }
     Ok(state)
 }
 
-async fn read_one(operator: &mut Operator, brokers: &[BrokerData], view: &View) -> Result<Value> {
+async fn read_one(testbed: &mut Testbed, brokers: &[BrokerData], view: &View) -> Result<Value> {
     let masters = brokers.iter().map(|broker| master(broker).cloned()).collect::<Result<Vec<String>>>()?;
     let mut seen = Vec::new();
     let (addresses, text): (Vec<String>, &String) = match &view.source {
         Source::Masters(text) => (masters, text),
         Source::Members(text) => (brokers.iter().flat_map(|it| it.broker_addrs.values().cloned()).collect(), text),
-        Source::Nameservers(text) => (operator.servers.nameservers.clone(), text),
-        Source::Command(line) => return Ok(only(&view.keys, operator.run(line).await?)),
+        Source::Nameservers(text) => (testbed.servers.nameservers.clone(), text),
+        Source::Command(line) => return Ok(only(&view.keys, testbed.run(line).await?)),
         Source::Login(login) => {
             for address in &masters {
                 let probe = Command::request(request::GET_ALL_DELAY_OFFSET);
-                seen.push(Value::from(operator.servers.call_as(login, address, probe).await?.code));
+                seen.push(Value::from(testbed.servers.call_as(login, address, probe).await?.code));
             }
             return Ok(Value::Array(seen));
         }
     };
     let request = parse_request(text)?;
     for address in &addresses {
-        let response = operator.servers.call(address, request.clone()).await?;
+        let response = testbed.servers.call(address, request.clone()).await?;
         seen.push(json!([response.code, content(&view.keys, &response)]));
     }
     Ok(Value::Array(seen))

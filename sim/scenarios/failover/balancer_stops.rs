@@ -3,20 +3,19 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use futures::channel::oneshot;
-use metaq::client::ClientOptions;
 
 use super::balancer::Balancer;
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::client::Producer;
+use crate::kit::operator::Operator;
 use crate::plan::{Plan, Send};
 use crate::scenarios::Scenario;
 use crate::stage::Stage;
 use crate::well_known::{BROKER_PORT, GRPC_PORT, TOPIC};
 use crate::workload::generated::HEALTH_IS_TRUE;
 use crate::world::{Verdict, World};
-use crate::{manual, security, sometimes};
+use crate::{manual, sometimes};
 
 const SETTLES: &str = "a settled cluster is called healthy";
 
@@ -64,15 +63,7 @@ async fn await_healthy(stage: &Stage) -> Verdict {
 async fn findings(stage: &Stage) -> Result<Vec<String>, Violation> {
     let world = &stage.world;
     let admin = stage.clients.admin;
-    let credentials = security::credentials("admin").into_iter();
-    let options = credentials.fold(security::client_options(), ClientOptions::credentials);
-    let connection = (stage.nameservers().join(";"), options);
-    let env = world.env(admin);
-    let (done, outcome) = oneshot::channel();
-    world.spawn_local(admin, move || async move {
-        drop(done.send(metaq::simulated::run(env, connection, ("cluster health", &[]), |_: &str| {}).await));
-    });
-    let rows = outcome.await.expect("the administrator's machine does not fail").expect("bad health is no error");
+    let rows = Operator::of(stage).run_in_task("cluster health", &[]).await.expect("bad health is no error");
     let troubled = rows.as_array().into_iter().flatten().filter(|row| row["state"] != "ok");
     let findings = Vec::from_iter(troubled.map(|row| row["what"].to_string()));
     if findings.is_empty() {

@@ -13,7 +13,7 @@ use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::disk::disk_of;
 use crate::draft::Draft;
-use crate::faults::{Operator, fill, role};
+use crate::faults::{Roles, fill, role};
 use crate::history::Event;
 use crate::manual::HAND_OVER;
 use crate::payload::body_of;

@@ -1,28 +1,17 @@
 //! What an operator asks the command line.
 
-use futures::channel::oneshot;
-use metaq::client::ClientOptions;
 use serde_json::Value;
 
 use crate::checkers::Violation;
+use crate::kit::operator::Operator;
+use crate::manual;
 use crate::stage::Stage;
 use crate::workload::generated::HEALTH_IS_TRUE;
 use crate::world::{NodeId, Verdict};
-use crate::{manual, security};
 
 /// Runs a command as the administrator. `None` if it fails.
 async fn metaq(stage: &Stage, command: &'static str, word: Option<String>) -> Option<Value> {
-    let admin = stage.clients.admin;
-    let credentials = security::credentials("admin").into_iter();
-    let options = credentials.fold(security::client_options(), ClientOptions::credentials);
-    let connection = (stage.nameservers().join(";"), options);
-    let env = stage.world.env(admin);
-    let (done, outcome) = oneshot::channel();
-    stage.world.spawn_local(admin, move || async move {
-        let words = Vec::from_iter(word.as_deref());
-        drop(done.send(metaq::simulated::run(env, connection, (command, &words), |_: &str| {}).await.ok()));
-    });
-    outcome.await.expect("the administrator's machine does not fail")
+    Operator::of(stage).run_in_task(command, word.as_deref().as_slice()).await.ok()
 }
 
 pub async fn may_stop(stage: &Stage, host: NodeId) -> bool {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Action, Client, ClientOptions, ConsumeFrom};
+use metaq::client::{Action, Client, ConsumeFrom};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Point;
 use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
@@ -19,6 +19,7 @@ use crate::client::peer::{Peer, pull_one, subscriber};
 use crate::client::requests::{self, Pop, SendMessage};
 use crate::faults::{Fault, PointFault};
 use crate::history::Message;
+use crate::kit::operator::Operator;
 use crate::ledger::Record;
 use crate::payload::body_of;
 use crate::plan::Plan;
@@ -94,9 +95,8 @@ impl Bench {
     }
 
     async fn command(&self, name: &str, words: &[&str]) -> anyhow::Result<serde_json::Value> {
-        let env = self.stage.world.env(self.stage.cluster().admin);
-        let connection = (self.stage.nameservers().join(";"), ClientOptions::default());
-        Box::pin(metaq::simulated::run(env, connection, (name, words), |_: &str| {})).await
+        let stage = &self.stage;
+        Operator::new(&stage.world, stage.cluster().admin, stage.nameservers().join(";")).run(name, words).await
     }
 
     async fn succeeds(&self, name: &str, words: &[&str]) -> Verdict {

@@ -76,7 +76,7 @@ fn trouble(d: &mut Draw<'_>) -> Fault {
     }
 }
 
-struct Operator {
+struct Changes {
     cluster: Cluster,
     random: Stream,
     /// By broker.
@@ -95,17 +95,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let told = Told { topics, config: cluster.config.clone(), nameservers: plan.nameservers };
     let told = vec![told; plan.brokers];
     let tables = vec![Default::default(); plan.brokers];
-    let mut operator = Operator { cluster, random: world.random("operator"), told, tables, faults_seen: 0 };
+    let mut changes = Changes { cluster, random: world.random("operator"), told, tables, faults_seen: 0 };
     begin_faults(&world, &plan);
     for _ in 0..STEPS {
-        let broker = operator.random.below(plan.brokers as u64) as usize;
-        operator.act(broker).await?;
+        let broker = changes.random.below(plan.brokers as u64) as usize;
+        changes.act(broker).await?;
         world.step(DONE);
-        operator.compare(broker).await?;
+        changes.compare(broker).await?;
     }
     triggers::end(&world).await;
-    operator.compare(0).await?;
-    operator.order_a_topic(plan.nameserver_config().is_ok_and(|it| it.return_order_topic_config_to_broker)).await
+    changes.compare(0).await?;
+    changes.order_a_topic(plan.nameserver_config().is_ok_and(|it| it.return_order_topic_config_to_broker)).await
 }
 
 fn update(config: &TopicConfig) -> Command {
@@ -121,7 +121,7 @@ fn update_all(topic_config_list: Vec<TopicConfig>) -> Command {
     Command::request(request::UPDATE_AND_CREATE_TOPIC_LIST).with_body(to_vec(&TopicConfigList { topic_config_list }))
 }
 
-impl Operator {
+impl Changes {
     async fn act(&mut self, broker: usize) -> Verdict {
         let topic = *self.random.pick(&TOPICS);
         let action = self.random.below(16);

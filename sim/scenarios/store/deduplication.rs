@@ -8,7 +8,7 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -41,16 +41,16 @@ struct Stored {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut operator = Operator::start(&world, &plan).await;
+    let mut lone = LoneBroker::start(&world, &plan).await;
     let mut random = world.random("keys");
-    let config = operator.cluster.config.clone();
+    let config = lone.cluster.config.clone();
     let window_ms = config.deduplication_window_ms as i64;
     let mut stored = Vec::<Stored>::new();
     for _ in 0..160 {
         // In some stretches the window ends first, in others the table is full first.
         world.sleep(Duration::from_millis(if random.chance(100) { random.below(window_ms as u64) } else { 5 })).await;
         if random.chance(40) {
-            operator.restart(&plan, &mut random).await?;
+            lone.restart(&plan, &mut random).await?;
         }
         // The same key in another topic is another send.
         let key = (if random.chance(200) { "invoices" } else { TOPIC }, random.below(8));
@@ -60,9 +60,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             1 => request = request.with("TIMER_DELAY_SEC", 3_000),
             _ => {}
         }
-        let wall = operator.wall();
-        let life = world.incarnation(operator.broker);
-        let response = operator.call(request.command()).await?;
+        let wall = lone.wall();
+        let life = world.incarnation(lone.broker);
+        let response = lone.call(request.command()).await?;
         let result = ["msgId", "queueId", "queueOffset"].map(|name| response.ext(name).map(str::to_owned));
         let is_repetition = stored.iter().any(|earlier| earlier.result[0] == result[0]);
         let first = stored.iter().rev().take(config.deduplication_max_keys).find(|earlier| earlier.key == key);

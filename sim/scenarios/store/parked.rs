@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::ClientOptions;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::system::TRANS_CHECK_MAX_TIME_TOPIC;
 use serde_json::Value;
@@ -14,7 +13,8 @@ use crate::checkers::Violation;
 use crate::client::peer::number;
 use crate::client::requests;
 use crate::faults::{Fault, ProcessFault};
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
+use crate::kit::operator::Operator;
 use crate::kit::transactions::halves::{half, key};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -48,7 +48,7 @@ const WITHIN: Duration = Duration::from_secs(40);
 const LOOK_EVERY: Duration = Duration::from_micros(500);
 
 struct Story {
-    operator: Operator,
+    lone: LoneBroker,
     world: World,
     random: Stream,
     /// The keys of the open letters, and the ids of the undecided transactions.
@@ -58,9 +58,9 @@ struct Story {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let operator = Operator::start(&world, &plan).await;
+    let lone = LoneBroker::start(&world, &plan).await;
     let random = world.random("parked");
-    let mut story = Story { operator, world, random, open: BTreeSet::new(), undecided: BTreeSet::new(), crashes: 0 };
+    let mut story = Story { lone, world, random, open: BTreeSet::new(), undecided: BTreeSet::new(), crashes: 0 };
     story.park().await?;
     for _ in 0..3 {
         story.outlive_segments().await?;
@@ -73,17 +73,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Story {
     async fn park(&mut self) -> Verdict {
         for setup in [requests::make_group(FAILING), requests::make_topic(DEAD, 1)] {
-            self.operator.cluster.ask(0, setup).await?;
+            self.lone.cluster.ask(0, setup).await?;
         }
         for _ in 0..LETTERS {
             let letter = Request { topic: DEAD, queue: 0, bytes: 900, ..Request::new(&self.world) };
             let key = key(letter.message);
-            self.operator.cluster.ask(0, letter.with("KEYS", &key).command()).await?;
+            self.lone.cluster.ask(0, letter.with("KEYS", &key).command()).await?;
             self.open.insert(key);
         }
         for _ in 0..TRANSACTIONS {
             let message = self.world.next_message();
-            self.operator.cluster.ask(0, half(message, 0, None, &mut self.random)).await?;
+            self.lone.cluster.ask(0, half(message, 0, None, &mut self.random)).await?;
             self.undecided.insert(key(message));
         }
         self.world.sleep(SETTLED).await;
@@ -96,9 +96,9 @@ impl Story {
         let topics = [DEAD, TRANS_CHECK_MAX_TIME_TOPIC];
         let mut ends = Vec::new();
         for topic in topics {
-            ends.push(number(&self.operator.cluster.ask(0, requests::max_offset(topic, 0)).await?, "offset"));
+            ends.push(number(&self.lone.cluster.ask(0, requests::max_offset(topic, 0)).await?, "offset"));
         }
-        let drive = self.world.disk(self.operator.broker);
+        let drive = self.world.disk(self.lone.broker);
         let aimed_at = *self.random.pick(&topics);
         let count = || drive.ledger().records.iter().filter(|record| record.topic == aimed_at).count();
         let before = count();
@@ -114,7 +114,7 @@ impl Story {
 
         let deadline = self.world.now() + WITHIN;
         for (topic, end) in topics.into_iter().zip(ends) {
-            while number(&self.operator.cluster.ask(0, requests::min_offset(topic, 0)).await?, "offset") < end {
+            while number(&self.lone.cluster.ask(0, requests::min_offset(topic, 0)).await?, "offset") < end {
                 if self.world.now() > deadline {
                     return Err(Violation::new(GOES_ON, format!("{topic} still has messages below {end:?}")));
                 }
@@ -133,13 +133,13 @@ impl Story {
 
     async fn fill(&mut self) -> Verdict {
         for _ in 0..16 {
-            self.operator.cluster.ask(0, Request { bytes: 3_900, ..Request::new(&self.world) }.command()).await?;
+            self.lone.cluster.ask(0, Request { bytes: 3_900, ..Request::new(&self.world) }.command()).await?;
         }
         Ok(())
     }
 
     async fn crash(&mut self) {
-        let machine = self.world.name(self.operator.broker);
+        let machine = self.world.name(self.lone.broker);
         let fault = match self.random.chance(700) {
             true => ProcessFault::PowerCut { machine, down_us: 1_000 },
             false => ProcessFault::Kill { machine, down_us: 1_000 },
@@ -185,9 +185,11 @@ impl Story {
     }
 
     async fn command(&self, name: &str, words: &[&str]) -> Result<Value, Violation> {
-        let cluster = &self.operator.cluster;
-        let connection = (cluster.nameserver_addresses().join(";"), ClientOptions::default());
-        let run = metaq::simulated::run(self.world.env(cluster.admin), connection, (name, words), |_: &str| {});
-        Box::pin(run).await.map_err(|error| Violation::new(PARKED_KEPT, format!("`{name}` fails: {error:#}")))
+        let cluster = &self.lone.cluster;
+        let operator = Operator::new(&self.world, cluster.admin, cluster.nameserver_addresses().join(";"));
+        operator
+            .run(name, words)
+            .await
+            .map_err(|error| Violation::new(PARKED_KEPT, format!("`{name}` fails: {error:#}")))
     }
 }

@@ -14,7 +14,7 @@ use metaq::proto::remoting::{Command, request, response};
 use crate::checkers::Violation;
 use crate::client::requests;
 use crate::disk::{DriveSettings, disk_of};
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
 use crate::ledger::NEEDLESS;
 use crate::plan::{KEEP_UNREAD, Plan};
 use crate::random::Stream;
@@ -70,7 +70,7 @@ enum Usage {
 }
 
 struct Story {
-    operator: Operator,
+    lone: LoneBroker,
     world: World,
     config: BrokerConfig,
     /// Segments below this position have synced queue entries.
@@ -82,10 +82,10 @@ struct Story {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let operator = Operator::start(&world, &plan).await;
+    let lone = LoneBroker::start(&world, &plan).await;
     let mut random = world.random("retention");
-    let config = operator.cluster.config.clone();
-    let mut story = Story { operator, world, config, settled: 0, is_refusing: Some(false), overdue: None };
+    let config = lone.cluster.config.clone();
+    let mut story = Story { lone, world, config, settled: 0, is_refusing: Some(false), overdue: None };
     story.make_reserved_topic().await?;
     for _ in 0..9 {
         story.fill(&plan, &mut random).await?;
@@ -100,7 +100,7 @@ impl Story {
     async fn make_reserved_topic(&mut self) -> Verdict {
         let attributes = format!("+reserve.time={}", self.config.file_reserved_time + 2);
         let make = requests::make_topic(RESERVED, QUEUES).with("attributes", &attributes);
-        self.operator.cluster.ask(0, make).await.map(drop)
+        self.lone.cluster.ask(0, make).await.map(drop)
     }
 
     /// Writes some segments of different ages, outside of the hours in which expired ones are deleted.
@@ -122,11 +122,11 @@ impl Story {
             }
         }
         if random.chance(300) {
-            self.operator.restart(plan, random).await?;
+            self.lone.restart(plan, random).await?;
             self.send(Request::new(&self.world)).await?;
         }
         // A power cut takes what was only allocated.
-        let other = disk_of(&self.world, self.operator.broker).open(Path::new("/data/other"), OpenMode::CreateOrOpen);
+        let other = disk_of(&self.world, self.lone.broker).open(Path::new("/data/other"), OpenMode::CreateOrOpen);
         other.expect("no fault").allocate(OTHER_BYTES).await.expect("no fault");
         self.settled = self.active();
         self.world.sleep(QUEUES_SYNCED).await;
@@ -147,9 +147,9 @@ impl Story {
         self.set_clock(random, hours, is_hour);
         self.set_usage(usage);
         let segments = self.segments();
-        let began = self.operator.wall();
+        let began = self.lone.wall();
         if is_asked {
-            self.operator.cluster.ask(0, Command::request(request::DELETE_EXPIRED_COMMITLOG)).await?;
+            self.lone.cluster.ask(0, Command::request(request::DELETE_EXPIRED_COMMITLOG)).await?;
         }
         self.world.sleep(if is_asked { PASSES + REQUEST_HOLDS } else { PASSES }).await;
 
@@ -166,7 +166,7 @@ impl Story {
             _ => (first, first),
         };
         let least = expired_until(first, began).max(forced_least).min(self.settled).min(first + 20 * SEGMENT);
-        let most = expired_until(forced_most, self.operator.wall()).min(active);
+        let most = expired_until(forced_most, self.lone.wall()).min(active);
         let min = *self.segments().keys().next().expect("the log has a segment");
         let finding = format!(
             "the log begins at {min}, expected {least} to {most}; usage: {usage:?}, hour of deleteWhen: {is_hour}, requested: {is_asked}"
@@ -196,7 +196,7 @@ impl Story {
     /// The first segment that has not expired at `now`, or holds a reserved message.
     fn first_to_keep(&self, segments: &BTreeMap<u64, i64>, now: i64) -> u64 {
         let reserved_ms = self.config.file_reserved_time as i64 * HOUR_MS;
-        let drive = self.world.disk(self.operator.broker);
+        let drive = self.world.disk(self.lone.broker);
         let young = segments.iter().find(|(_, modified)| **modified + reserved_ms > now).map(|(base, _)| *base);
         let ledger = drive.ledger();
         let mut reserved = ledger.records.iter().filter(|record| record.topic == RESERVED);
@@ -208,7 +208,7 @@ impl Story {
 
     async fn send(&mut self, request: Request) -> Verdict {
         let request = request.clone().with("KEYS", request.message);
-        let response = self.operator.call(request.command()).await?;
+        let response = self.lone.call(request.command()).await?;
         match (self.is_refusing, response.code) {
             (None | Some(false), response::SUCCESS) | (None | Some(true), response::SERVICE_NOT_AVAILABLE) => Ok(()),
             (is_refusing, code) => {
@@ -221,7 +221,7 @@ impl Story {
     /// Each queue begins with its first message at or above `log_min`, and keeps its numbers. A pass that
     /// `has_deleted` leaves no file below that; a power cut may bring such files back until the next one.
     async fn queues_follow(&mut self, log_min: u64, has_deleted: bool) -> Verdict {
-        let drive = self.world.disk(self.operator.broker);
+        let drive = self.world.disk(self.lone.broker);
         for id in 0..QUEUES {
             let (min, max) = {
                 let ledger = drive.ledger();
@@ -229,7 +229,7 @@ impl Story {
                 (records.clone().filter(|record| record.position < log_min).count() as u64, records.count() as u64)
             };
             for (ask, expected) in [(requests::min_offset(TOPIC, id), min), (requests::max_offset(TOPIC, id), max)] {
-                let response = self.operator.call(ask).await?;
+                let response = self.lone.call(ask).await?;
                 if response.ext("offset") != Some(&expected.to_string()) {
                     let finding =
                         format!("queue {id} holds {min} to {max}, the broker says {:?}", response.ext("offset"));
@@ -251,7 +251,7 @@ impl Story {
 
     /// The index files before the newest two end at or above `log_min`, and the oldest begins with the log or before.
     fn index_follows(&self, log_min: u64) -> Verdict {
-        let drive = self.world.disk(self.operator.broker);
+        let drive = self.world.disk(self.lone.broker);
         let directory = Path::new(STORE).join("index");
         let names = drive.peek_names(&directory);
         let Some(oldest) = names.first().filter(|_| names.len() > 2) else { return Ok(()) };
@@ -268,35 +268,35 @@ impl Story {
 
     /// The first position and the time of the last write of each segment.
     fn segments(&self) -> BTreeMap<u64, i64> {
-        let disk = disk_of(&self.world, self.operator.broker);
+        let disk = disk_of(&self.world, self.lone.broker);
         let directory = Path::new(STORE).join("commitlog");
         let facts = |name: String| Some((name.parse().ok()?, disk.metadata(&directory.join(name)).ok()?.modified.0));
-        self.world.disk(self.operator.broker).peek_names(&directory).into_iter().filter_map(facts).collect()
+        self.world.disk(self.lone.broker).peek_names(&directory).into_iter().filter_map(facts).collect()
     }
 
     /// The segment that is being written.
     fn active(&self) -> u64 {
-        self.world.disk(self.operator.broker).ledger().records.last().map_or(0, |record| base_of(record.position))
+        self.world.disk(self.lone.broker).ledger().records.last().map_or(0, |record| base_of(record.position))
     }
 
     /// Moves the clock forward by `hours` and some minutes, then on to an hour that `deleteWhen` names or does not name.
     fn set_clock(&self, random: &mut Stream, hours: i64, is_hour: bool) {
         let named: Vec<i64> = self.config.delete_when.split(';').flat_map(str::parse).collect();
-        let now = self.operator.wall();
+        let now = self.lone.wall();
         let mut then = now + hours * HOUR_MS + random.below(40) as i64 * 60_000;
         // The hour must not end before the next change.
         while named.contains(&(then / HOUR_MS % 24)) != is_hour || then % HOUR_MS > HOUR_MS - 120_000 {
             then += 180_000;
         }
-        self.world.shift_clock(self.operator.broker, then - now);
+        self.world.shift_clock(self.lone.broker, then - now);
     }
 
     fn set_usage(&self, usage: Usage) {
-        let space = disk_of(&self.world, self.operator.broker).space(Path::new(STORE)).expect("no fault");
+        let space = disk_of(&self.world, self.lone.broker).space(Path::new(STORE)).expect("no fault");
         let used = space.total - space.available;
         let config = &self.config;
         let capacity = |used: u64, percent: u32| used * 100 / u64::from(percent);
-        self.world.disk(self.operator.broker).set_capacity(match usage {
+        self.world.disk(self.lone.broker).set_capacity(match usage {
             Usage::Low => DriveSettings::SSD.capacity,
             Usage::JustBelowMaxUsed => capacity(used + 4 * SEGMENT, config.disk_max_used_space_ratio),
             Usage::AboveMaxUsed => capacity(used, config.disk_max_used_space_ratio + 3),

@@ -12,7 +12,7 @@ use crate::checkers::Violation;
 use crate::client::peer::number;
 use crate::client::requests;
 use crate::disk::disk_of;
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
 use crate::kit::promises::OWED_KEPT;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -46,26 +46,26 @@ const QUIET: &str = "quiet";
 const OWED: u64 = 3;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut operator = Operator::start(&world, &plan).await;
+    let mut lone = LoneBroker::start(&world, &plan).await;
     let mut random = world.random("waiting");
-    world.disk(operator.broker).set_capacity(CAPACITY);
+    world.disk(lone.broker).set_capacity(CAPACITY);
     for setup in [requests::make_topic(QUIET, 1), requests::make_group(STOPPED), requests::make_group(GROUP)] {
-        operator.cluster.ask(0, setup).await?;
+        lone.cluster.ask(0, setup).await?;
     }
-    operator.cluster.ask(0, requests::commit(STOPPED, QUIET, 0, 0)).await?;
-    sends_go_on(&mut operator).await?;
+    lone.cluster.ask(0, requests::commit(STOPPED, QUIET, 0, 0)).await?;
+    sends_go_on(&mut lone).await?;
 
     for _ in 0..OWED {
         let send = Request { topic: QUIET, queue: 0, ..Request::new(&world) };
-        send_when_there_is_room(&mut operator, &send).await?.map_err(|remark| Violation::new(GOES_ON, remark))?;
+        send_when_there_is_room(&mut lone, &send).await?.map_err(|remark| Violation::new(GOES_ON, remark))?;
     }
     for restarts in [false, true] {
         if restarts {
-            operator.restart(&plan, &mut random).await?;
+            lone.restart(&plan, &mut random).await?;
             world.sleep(COMMITS_DOUBTED).await;
         }
-        let refusal = flood(&mut operator).await?;
-        let min = number(&operator.call(requests::min_offset(QUIET, 0)).await?, "offset");
+        let refusal = flood(&mut lone).await?;
+        let min = number(&lone.call(requests::min_offset(QUIET, 0)).await?, "offset");
         if min != Some(0) {
             return Err(Violation::new(
                 OWED_KEPT,
@@ -83,36 +83,36 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         requests::delete_topic(QUIET),
     ];
     if random.chance(500) {
-        let space = disk_of(&world, operator.broker).space(Path::new(STORE)).expect("no fault");
-        world.disk(operator.broker).set_capacity(space.total - space.available);
+        let space = disk_of(&world, lone.broker).space(Path::new(STORE)).expect("no fault");
+        world.disk(lone.broker).set_capacity(space.total - space.available);
     }
-    operator.cluster.ask(0, random.pick(&ways_out).clone()).await?;
-    sends_go_on(&mut operator).await
+    lone.cluster.ask(0, random.pick(&ways_out).clone()).await?;
+    sends_go_on(&mut lone).await
 }
 
-async fn sends_go_on(operator: &mut Operator) -> Verdict {
-    flood(operator).await?.map_or(Ok(()), |remark| Err(Violation::new(GOES_ON, remark)))
+async fn sends_go_on(lone: &mut LoneBroker) -> Verdict {
+    flood(lone).await?.map_or(Ok(()), |remark| Err(Violation::new(GOES_ON, remark)))
 }
 
 /// Sends to a topic whose group finishes each message at once. Returns the remark of a refusal that lasts.
-async fn flood(operator: &mut Operator) -> Result<Option<String>, Violation> {
+async fn flood(lone: &mut LoneBroker) -> Result<Option<String>, Violation> {
     for _ in 0..FLOOD {
-        let send = Request { queue: 0, bytes: BODY_BYTES, ..Request::new(&operator.cluster.world) };
-        match send_when_there_is_room(operator, &send).await? {
-            Ok(offset) => drop(operator.call(requests::commit(GROUP, TOPIC, 0, offset + 1)).await?),
+        let send = Request { queue: 0, bytes: BODY_BYTES, ..Request::new(&lone.cluster.world) };
+        match send_when_there_is_room(lone, &send).await? {
+            Ok(offset) => drop(lone.call(requests::commit(GROUP, TOPIC, 0, offset + 1)).await?),
             Err(remark) => return Ok(Some(remark)),
         }
-        operator.cluster.world.sleep(Duration::from_millis(300)).await;
+        lone.cluster.world.sleep(Duration::from_millis(300)).await;
     }
     Ok(None)
 }
 
 /// Returns the message's offset, or the remark of the last refusal.
-async fn send_when_there_is_room(operator: &mut Operator, send: &Request) -> Result<Result<u64, String>, Violation> {
-    let world = operator.cluster.world.clone();
+async fn send_when_there_is_room(lone: &mut LoneBroker, send: &Request) -> Result<Result<u64, String>, Violation> {
+    let world = lone.cluster.world.clone();
     let deadline = world.now() + ROOM_WITHIN;
     loop {
-        let answer = operator.call(send.command()).await?;
+        let answer = lone.call(send.command()).await?;
         match number(&answer, "queueOffset").filter(|_| answer.code == response::SUCCESS) {
             Some(offset) => return Ok(Ok(offset)),
             None if world.now() > deadline => return Ok(Err(answer.remark.unwrap_or_default().to_string())),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::checkers::Violation;
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
 use crate::payload::message_of;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
@@ -32,36 +32,34 @@ const MINUTE_MS: i64 = 60_000;
 const IN_ORDER: &str = "due messages keep their order";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut operator = Operator::start(&world, &plan).await;
+    let mut lone = LoneBroker::start(&world, &plan).await;
     let mut random = world.random("partly moved");
-    let broker = operator.broker;
-    let began = operator.wall();
+    let broker = lone.broker;
+    let began = lone.wall();
     let segments = || world.disk(broker).peek_names(&Path::new(STORE).join("commitlog"));
-    let set_clock = |operator: &Operator, after_ms: i64| world.shift_clock(broker, began + after_ms - operator.wall());
+    let set_clock = |lone: &LoneBroker, after_ms: i64| world.shift_clock(broker, began + after_ms - lone.wall());
 
     // Fifteen of these fill the first segment.
     let mut sent = Vec::new();
     for _ in 0..random.between(16, 19) {
         let request = Request { queue: 0, bytes: 2_000, ..Request::new(&world) }.with("DELAY", 1);
-        operator.cluster.ask(0, request.command()).await?;
+        lone.cluster.ask(0, request.command()).await?;
         sent.push(request.message);
         world.sleep(Duration::from_millis(random.below(40))).await;
     }
     // A later write keeps the second segment young.
-    set_clock(&operator, 30 * MINUTE_MS);
-    operator.cluster.ask(0, Request { queue: 1, ..Request::new(&world) }.command()).await?;
+    set_clock(&lone, 30 * MINUTE_MS);
+    lone.cluster.ask(0, Request { queue: 1, ..Request::new(&world) }.command()).await?;
     let before = segments();
-    set_clock(&operator, 62 * MINUTE_MS);
+    set_clock(&lone, 62 * MINUTE_MS);
     world.sleep(Duration::from_secs(30)).await;
     sometimes!(segments().first() == before.get(1), "a delay level was split between the timer and itself");
 
-    set_clock(&operator, 70 * MINUTE_MS - 5_000);
+    set_clock(&lone, 70 * MINUTE_MS - 5_000);
     world.sleep(Duration::from_secs(15)).await;
     let mut delivered = Vec::new();
     let whole = |what| Violation::new("messages arrive whole", what);
-    operator
-        .read(0, &mut 0, |record| message_of(&record).map(|message| delivered.push(message)).map_err(whole))
-        .await?;
+    lone.read(0, &mut 0, |record| message_of(&record).map(|message| delivered.push(message)).map_err(whole)).await?;
     if delivered != sent {
         return Err(Violation::new(IN_ORDER, format!("one level got {sent:?} and delivered {delivered:?}")));
     }

@@ -16,7 +16,7 @@ use metaq::proto::remoting::response::{
 
 use crate::checkers::Violation;
 use crate::client::requests;
-use crate::kit::operator::{Operator, Request};
+use crate::kit::lone_broker::{LoneBroker, Request};
 use crate::payload::{body_of, message_of};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -58,7 +58,7 @@ const DAY_MS: i64 = 24 * 3_600_000;
 const SLACK_MS: i64 = 250;
 
 struct Story {
-    operator: Operator,
+    lone: LoneBroker,
     world: World,
     /// The messages that have to come, with the store times that they may have.
     expected: BTreeMap<u64, (Request, RangeInclusive<i64>)>,
@@ -73,7 +73,7 @@ async fn sends(world: World, plan: Arc<Plan>) -> Verdict {
         story.limits().await?;
         story.delays(&mut random).await?;
         story.recalls(&mut random).await?;
-        world.sleep(Duration::from_millis(story.operator.cluster.config.timer_max_delay_sec * 1_000 + 1_500)).await;
+        world.sleep(Duration::from_millis(story.lone.cluster.config.timer_max_delay_sec * 1_000 + 1_500)).await;
         story.read().await?;
     }
     sometimes!("a send at a limit was accepted and one beyond it was refused");
@@ -92,21 +92,21 @@ async fn far(world: World, plan: Arc<Plan>) -> Verdict {
             let wait_ms = random.between(DAY_MS as u64, 7 * DAY_MS as u64) as i64;
             let request = story.request().with("TIMER_DELAY_MS", wait_ms);
             let message = request.message;
-            let due = story.operator.wall() + wait_ms;
+            let due = story.lone.wall() + wait_ms;
             let response = story.accepted(request, wait_ms..=wait_ms + STEP_MS + 10_000).await?;
             handles.push((message, due, response.ext("recallHandle").unwrap_or_default().to_owned()));
         }
         if random.chance(400) {
             let (message, due, handle) = random.pick(&handles);
-            if *due > story.operator.wall() + SLACK_MS {
+            if *due > story.lone.wall() + SLACK_MS {
                 story.recall(*message, handle, SUCCESS).await?;
             }
         }
-        world.shift_clock(story.operator.broker, STEP_MS);
+        world.shift_clock(story.lone.broker, STEP_MS);
         if random.chance(250) {
             // Before, during or after what the timer does about the new time.
             world.sleep(Duration::from_millis(random.below(1_500))).await;
-            story.operator.restart(&plan, &mut random).await?;
+            story.lone.restart(&plan, &mut random).await?;
         }
         world.sleep(Duration::from_secs(2)).await;
         story.read().await?;
@@ -120,8 +120,8 @@ async fn far(world: World, plan: Arc<Plan>) -> Verdict {
 
 impl Story {
     async fn start(world: &World, plan: &Plan) -> Story {
-        let operator = Operator::start(world, plan).await;
-        Story { operator, world: world.clone(), expected: BTreeMap::new(), next: Default::default() }
+        let lone = LoneBroker::start(world, plan).await;
+        Story { lone, world: world.clone(), expected: BTreeMap::new(), next: Default::default() }
     }
 
     fn request(&self) -> Request {
@@ -131,7 +131,7 @@ impl Story {
     }
 
     async fn set(&mut self, setting: &str) -> Verdict {
-        self.operator.cluster.ask(0, requests::configure(setting)).await.map(drop)
+        self.lone.cluster.ask(0, requests::configure(setting)).await.map(drop)
     }
 
     async fn responds(
@@ -140,7 +140,7 @@ impl Story {
         command: Command,
         code: i32,
     ) -> Result<Command, Violation> {
-        let response = self.operator.call(command).await?;
+        let response = self.lone.call(command).await?;
         if response.code != code {
             let finding = format!("{what:?} got code {} {:?}, not {code}", response.code, response.remark);
             return Err(Violation::new(RESPONSE, finding));
@@ -154,7 +154,7 @@ impl Story {
 
     /// It is to be stored in its queue so many milliseconds from now.
     async fn accepted(&mut self, mut request: Request, wait_ms: RangeInclusive<i64>) -> Result<Command, Violation> {
-        let wall = self.operator.wall();
+        let wall = self.lone.wall();
         let response = self.responds(&request, request.command(), SUCCESS).await?;
         if request.queue < 0 {
             request.queue = response.ext("queueId").and_then(|id| id.parse().ok()).unwrap_or(-1);
@@ -172,7 +172,7 @@ impl Story {
     }
 
     async fn limits(&mut self) -> Verdict {
-        let most = self.operator.cluster.config.max_message_size as usize;
+        let most = self.lone.cluster.config.max_message_size as usize;
         self.accepted(Request { bytes: most, ..self.request() }, 0..=0).await?;
         self.accepted(Request { queue: -1, ..self.request() }, 0..=0).await?;
         self.accepted(Request { queue: QUEUES as i32 - 1, ..self.request() }, 0..=0).await?;
@@ -187,7 +187,7 @@ impl Story {
     }
 
     async fn delays(&mut self, random: &mut Stream) -> Verdict {
-        let config = self.operator.cluster.config.clone();
+        let config = self.lone.cluster.config.clone();
         let seconds =
             config.message_delay_level.split(' ').flat_map(|level| level.trim_end_matches('s').parse::<i64>());
         let seconds: Vec<i64> = [0].into_iter().chain(seconds).collect();
@@ -204,12 +204,12 @@ impl Story {
         self.accepted(self.request().with("TIMER_DELAY_SEC", 2), 2_000..=3_000).await?;
         // It comes in the first whole second at or after its time.
         for (past_ms, second) in [(-1, 0), (0, 0), (1, 1_000)] {
-            let wall = self.operator.wall();
+            let wall = self.lone.wall();
             let whole = wall - wall % 1_000 + 2_000;
             let wait_ms = whole + second - wall;
             self.accepted(self.request().with("TIMER_DELIVER_MS", whole + past_ms), wait_ms..=wait_ms).await?;
         }
-        self.accepted(self.request().with("TIMER_DELIVER_MS", self.operator.wall() - 1), 0..=0).await?;
+        self.accepted(self.request().with("TIMER_DELIVER_MS", self.lone.wall() - 1), 0..=0).await?;
         // A level wins over a time.
         let both = self.request().with("DELAY", 1).with("TIMER_DELAY_MS", most_ms);
         self.accepted(both, seconds[1] * 1_000..=seconds[1] * 1_000).await?;
@@ -219,11 +219,11 @@ impl Story {
 
     /// Of three messages for one second, the first is recalled in time and the second too late.
     async fn recalls(&mut self, random: &mut Stream) -> Verdict {
-        let due = self.operator.wall() / 1_000 * 1_000 + 3_000;
+        let due = self.lone.wall() / 1_000 * 1_000 + 3_000;
         let mut handles = Vec::new();
         for _ in 0..3 {
             let request = self.request().with("TIMER_DELIVER_MS", due);
-            let wait_ms = due - self.operator.wall();
+            let wait_ms = due - self.lone.wall();
             let message = request.message;
             let response = self.accepted(request, wait_ms..=wait_ms).await?;
             handles.push((message, response.ext("recallHandle").unwrap_or_default().to_owned()));
@@ -231,7 +231,7 @@ impl Story {
         self.world.sleep(Duration::from_millis(random.below(800))).await;
         self.recall(handles[0].0, &handles[0].1, SUCCESS).await?;
         self.recall(handles[2].0, "no handle", ILLEGAL_OPERATION).await?;
-        self.world.sleep(Duration::from_millis((due - self.operator.wall()) as u64)).await;
+        self.world.sleep(Duration::from_millis((due - self.lone.wall()) as u64)).await;
         self.recall(handles[1].0, &handles[1].1, ILLEGAL_OPERATION).await
     }
 
@@ -243,7 +243,7 @@ impl Story {
         self.set("recallMessageEnable=false\ntimerWheelEnable=false").await?;
         self.recall(message, response.ext("recallHandle").unwrap_or_default(), NO_PERMISSION).await?;
         self.refused(self.request().with("TIMER_DELAY_SEC", 2), SYSTEM_ERROR).await?;
-        self.set(&format!("startAcceptSendRequestTimeStamp={}", self.operator.wall() + 500)).await?;
+        self.set(&format!("startAcceptSendRequestTimeStamp={}", self.lone.wall() + 500)).await?;
         self.refused(self.request(), SYSTEM_ERROR).await?;
         self.world.sleep(Duration::from_millis(500)).await;
         self.accepted(self.request(), 0..=0).await.map(drop)
@@ -251,8 +251,8 @@ impl Story {
 
     /// Reads what has come. Nothing may be missing whose time is over.
     async fn read(&mut self) -> Verdict {
-        let Story { operator, expected, next, .. } = self;
-        let wall = operator.wall();
+        let Story { lone, expected, next, .. } = self;
+        let wall = lone.wall();
         for (queue, next) in (0..).zip(next) {
             let mut check = |record: RecordView<'_>| {
                 let message = message_of(&record)?;
@@ -260,9 +260,7 @@ impl Story {
                     expected.remove(&message).ok_or(format!("{message} was refused, recalled or delivered before"))?;
                 compare(&record, &request, &times).map_err(|difference| format!("{request:?} came with {difference}"))
             };
-            operator
-                .read(queue, next, |record| check(record).map_err(|finding| Violation::new(AS_SENT, finding)))
-                .await?;
+            lone.read(queue, next, |record| check(record).map_err(|finding| Violation::new(AS_SENT, finding))).await?;
         }
         match expected.values().find(|(_, times)| *times.end() < wall) {
             Some((request, times)) => {

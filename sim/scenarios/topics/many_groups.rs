@@ -42,23 +42,23 @@ const FILE: &str = "subscriptionGroup.json";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let mut operator = Operator { cluster: &cluster, random: world.random("operator"), known: BTreeMap::new() };
-    operator.update((0..GROUPS).map(name).collect(), 16).await?;
+    let mut changes = Changes { cluster: &cluster, random: world.random("operator"), known: BTreeMap::new() };
+    changes.update((0..GROUPS).map(name).collect(), 16).await?;
     begin_faults(&world, &plan);
     let mut life = world.incarnation(cluster.brokers[0]);
     for _ in 0..CHANGES {
-        operator.act().await?;
+        changes.act().await?;
         world.step(ACKNOWLEDGED);
         if has_restarted(&cluster, &mut life) {
-            operator.compare().await?;
+            changes.compare().await?;
         }
     }
     triggers::end(&world).await;
     faults::heal(&world);
     reach_mark(&cluster, FILE);
-    operator.compare().await?;
-    operator.delete_with_offsets().await?;
-    operator.limits().await
+    changes.compare().await?;
+    changes.delete_with_offsets().await?;
+    changes.limits().await
 }
 
 fn name(number: u64) -> String {
@@ -73,13 +73,13 @@ struct Group {
 }
 
 /// Changes groups one after the other; each request is repeated until it is answered.
-struct Operator<'a> {
+struct Changes<'a> {
     cluster: &'a Cluster,
     random: Stream,
     known: BTreeMap<String, Group>,
 }
 
-impl Operator<'_> {
+impl Changes<'_> {
     async fn act(&mut self) -> Verdict {
         // Now and then long enough for the journal to be folded into the file.
         let most = *self.random.pick(&[5, 50, 500, 500, 8_000]);

@@ -40,7 +40,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let topics = (0..TOPICS).map(|number| TopicConfig::new(name(number as u64), 1, 6)).collect();
     let list = to_vec(&TopicConfigList { topic_config_list: topics });
     cluster.ask(0, Command::request(request::UPDATE_AND_CREATE_TOPIC_LIST).with_body(list)).await?;
-    let mut operator = Operator {
+    let mut changes = Changes {
         cluster: &cluster,
         random: world.random("operator"),
         known: (0..TOPICS).map(|number| (name(number as u64), 1)).collect(),
@@ -48,16 +48,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     let mut life = world.incarnation(cluster.brokers[0]);
     for _ in 0..CHANGES {
-        operator.act().await?;
+        changes.act().await?;
         world.step(ACKNOWLEDGED);
         if has_restarted(&cluster, &mut life) {
-            operator.compare().await?;
+            changes.compare().await?;
         }
     }
     triggers::end(&world).await;
     faults::heal(&world);
     reach_mark(&cluster, FILE);
-    operator.compare().await
+    changes.compare().await
 }
 
 fn name(number: u64) -> String {
@@ -65,14 +65,14 @@ fn name(number: u64) -> String {
 }
 
 /// Changes topics one after the other; each change is asked for until it is answered.
-struct Operator<'a> {
+struct Changes<'a> {
     cluster: &'a Cluster,
     random: Stream,
     /// The topics that there have to be, with their queues.
     known: BTreeMap<String, i32>,
 }
 
-impl Operator<'_> {
+impl Changes<'_> {
     async fn act(&mut self) -> Verdict {
         // Now and then long enough for changes to go into the file itself.
         let most = *self.random.pick(&[5, 50, 500, 500, 8_000]);

@@ -15,6 +15,7 @@ use crate::checkers::Violation;
 use crate::client::requests;
 use crate::draft::Draft;
 use crate::faults::{self, Fault, ProcessFault};
+use crate::kit::operator::Operator;
 use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
 use crate::security::Security;
@@ -65,7 +66,7 @@ fn common(d: &mut Draft) -> &mut Draft {
 
 /// What outlives the command's process.
 #[derive(Clone, Default)]
-struct Operator {
+struct Progress {
     kills: u32,
     undoes: bool,
     outcome: Option<Result<(), String>>,
@@ -76,17 +77,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     make(&stage, PLAIN).await?;
     make(&stage, FIFO).await?;
     let app = App::start(&stage);
-    let operator = Arc::new(Mutex::new(Operator::default()));
+    let progress = Arc::new(Mutex::new(Progress::default()));
     let mut random = world.random("operator");
     world.sleep(Duration::from_secs(5)).await;
     begin_faults(&world, &plan);
     let undo_at = random.chance(250).then(|| world.now() + Duration::from_millis(random.between(1_000, 110_000)));
     let late_at = world.now() + Duration::from_millis(random.below(80_000));
     let deadline = world.now() + LIMIT;
-    launch(&stage, &operator);
+    launch(&stage, &progress);
     let mut has_late = false;
     let mut unseeded_since = None;
-    while operator.lock().unwrap().outcome.is_none() && world.now() < deadline {
+    while progress.lock().unwrap().outcome.is_none() && world.now() < deadline {
         world.sleep(Duration::from_secs(1)).await;
         if world.now() > late_at
             && !has_late
@@ -95,15 +96,15 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             has_late = make(&stage, LATE).await.is_ok();
             app.book().has_late = has_late;
         }
-        if undo_at.is_some_and(|at| world.now() > at) && !std::mem::replace(&mut operator.lock().unwrap().undoes, true)
+        if undo_at.is_some_and(|at| world.now() > at) && !std::mem::replace(&mut progress.lock().unwrap().undoes, true)
         {
-            operator.lock().unwrap().outcome = None;
+            progress.lock().unwrap().outcome = None;
             app.book().may_overtake = true;
             kill(&world);
         }
         watch(&stage, &app, &mut unseeded_since).await?;
     }
-    let Operator { kills, undoes, outcome } = operator.lock().unwrap().clone();
+    let Progress { kills, undoes, outcome } = progress.lock().unwrap().clone();
     outcome
         .unwrap_or(Err(format!("it still runs after {} s", LIMIT.as_secs())))
         .map_err(|error| Violation::new(ENDS, error))?;
@@ -151,23 +152,23 @@ fn kill(world: &World) {
 }
 
 /// Runs the command, and again after each kill or failure. It is killed shortly after some of its lines.
-fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
+fn launch(stage: &Stage, progress: &Arc<Mutex<Progress>>) {
     let node = stage.world.add_node("operator");
-    let operator = Arc::clone(operator);
-    let connection = application::connection(stage);
+    let progress = Arc::clone(progress);
+    let nameservers = stage.nameservers().join(";");
     stage.world.set_program(node, move |world| {
         let world = world.clone();
-        let operator = Arc::clone(&operator);
-        let connection = connection.clone();
+        let progress = Arc::clone(&progress);
+        let nameservers = nameservers.clone();
         world.clone().spawn_local(node, move || async move {
             // A kill can come after the command has ended.
-            if operator.lock().unwrap().outcome.is_some() {
+            if progress.lock().unwrap().outcome.is_some() {
                 return;
             }
             let random = Arc::new(Mutex::new(world.random(&format!("kills {}", world.incarnation(node)))));
             for _ in 0..5 {
                 let teller = world.clone();
-                let told = Arc::clone(&operator);
+                let told = Arc::clone(&progress);
                 let random = Arc::clone(&random);
                 let note = move |line: &str| {
                     teller.note(node, What::History, &[], line);
@@ -180,7 +181,7 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
                 };
                 let old = broker_name(OLD);
                 let new = broker_name(NEW);
-                let undoes = operator.lock().unwrap().undoes;
+                let undoes = progress.lock().unwrap().undoes;
                 let words = [
                     &old,
                     "--with",
@@ -193,24 +194,19 @@ fn launch(stage: &Stage, operator: &Arc<Mutex<Operator>>) {
                     "35s",
                     "--undo",
                 ];
-                let outcome = metaq::simulated::replace(
-                    world.env(node),
-                    connection.clone(),
-                    &words[..9 + usize::from(undoes)],
-                    note,
-                )
-                .await;
+                let operator = Operator::new(&world, node, nameservers.clone());
+                let outcome = operator.run_noting("broker replace", &words[..9 + usize::from(undoes)], note).await;
                 match outcome.map_err(|error| format!("{error:#}")) {
                     // Nothing was changed yet.
                     Err(error) if error.contains("`--undo` needs the plan") => {
-                        return operator.lock().unwrap().outcome = Some(Ok(()));
+                        return progress.lock().unwrap().outcome = Some(Ok(()));
                     }
-                    Ok(()) => return operator.lock().unwrap().outcome = Some(Ok(())),
+                    Ok(_) => return progress.lock().unwrap().outcome = Some(Ok(())),
                     Err(error) => world.note(node, What::History, &[], &error),
                 }
                 world.sleep(Duration::from_secs(15)).await;
             }
-            operator.lock().unwrap().outcome = Some(Err("it has failed five times in a row".to_owned()));
+            progress.lock().unwrap().outcome = Some(Err("it has failed five times in a row".to_owned()));
         });
     });
     stage.world.run_program(node);

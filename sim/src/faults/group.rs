@@ -10,7 +10,7 @@ use crate::marks;
 use crate::world::{NodeId, World};
 
 /// Resolves roles such as `@master` to machines, and carries out [`GroupFault`]s.
-pub trait Operator: Send + Sync {
+pub trait Roles: Send + Sync {
     /// The machine that has one of the [roles](super::role) in the replica group of this index.
     fn holder(&self, role: &str, broker: usize) -> Option<NodeId>;
 
@@ -23,18 +23,17 @@ pub trait Operator: Send + Sync {
     }
 }
 
-/// The [`Operator`] of a run, if it has one.
+/// The [`Roles`] of a run, if it has any.
 #[derive(Default)]
-struct Installed(OnceLock<Arc<dyn Operator>>);
+struct Installed(OnceLock<Arc<dyn Roles>>);
 
 impl World {
-    /// Installs the [`Operator`], which resolves roles such as `@master` in faults and injects the faults of replica
-    /// groups. Only the first call has an effect.
-    pub(crate) fn set_operator(&self, operator: Arc<dyn Operator>) {
-        let _ = self.extension::<Installed>().0.set(operator);
+    /// Installs the run's [`Roles`]. Only the first call has an effect.
+    pub(crate) fn set_roles(&self, roles: Arc<dyn Roles>) {
+        let _ = self.extension::<Installed>().0.set(roles);
     }
 
-    pub(crate) fn operator(&self) -> Option<Arc<dyn Operator>> {
+    pub(crate) fn roles(&self) -> Option<Arc<dyn Roles>> {
         self.extension::<Installed>().0.get().cloned()
     }
 }
@@ -109,7 +108,7 @@ impl GroupFault {
     }
 
     pub(super) fn apply(&self, world: &World) -> bool {
-        let happened = world.operator().is_some_and(|operator| operator.begin(self));
+        let happened = world.roles().is_some_and(|roles| roles.begin(self));
         if happened {
             marks::mattered(Fault::Group(self.clone()).kind().name);
         }

@@ -34,7 +34,7 @@ pub(crate) use clock::went_days_ahead;
 pub use data::DataFault;
 pub(crate) use disk::restart_after_failed_write_backs;
 pub use disk::{Calls, DiskFault, Limit};
-pub use group::{GroupFault, Operator};
+pub use group::{GroupFault, Roles};
 pub use net::NetFault;
 pub use outage::{DiskFate, End, OutageFault};
 pub(crate) use outage::{outage, stop};
@@ -224,8 +224,8 @@ impl Fault {
     /// Injects a fault whose trigger has fired on the machine `here`. Roles such as `@master` are resolved to machines
     /// first.
     pub(crate) fn apply_at(&self, world: &World, here: NodeId) {
-        match world.operator() {
-            Some(operator) => role::cast(self, world, &*operator, here).strike(world),
+        match world.roles() {
+            Some(roles) => role::cast(self, world, &*roles, here).strike(world),
             None => self.strike(world),
         }
     }

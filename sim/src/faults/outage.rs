@@ -183,9 +183,7 @@ impl DiskFate {
                 let number = world.random("derived file").draw();
                 data::derived_file(world, node, number).iter().for_each(|path| drop(world.disk(node).lose_file(path)));
             }
-            _ if world.operator().is_some_and(|operator| operator.may_lose_data(node, self)) => {
-                self.destroy_data(world, node)
-            }
+            _ if world.roles().is_some_and(|roles| roles.may_lose_data(node, self)) => self.destroy_data(world, node),
             _ => {
                 tracing::info!(target: "metaq", "outage: the disk is kept, since the cluster could not make up for it")
             }

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::{Fault, Operator};
+use super::{Fault, Roles};
 use crate::world::{NodeId, World};
 
 /// The broker that won its replica group's last election of a master, even if it has died since.
@@ -49,19 +49,19 @@ pub(super) fn validate(fault: &Fault, brokers: usize) -> anyhow::Result<()> {
 
 /// The machine of a name or a role.
 pub fn find(world: &World, name: &str) -> Option<NodeId> {
-    world.find(name).or_else(|| holder(&*world.operator()?, name))
+    world.find(name).or_else(|| holder(&*world.roles()?, name))
 }
 
-fn holder(operator: &dyn Operator, name: &str) -> Option<NodeId> {
+fn holder(roles: &dyn Roles, name: &str) -> Option<NodeId> {
     let (role, broker) = name.split_once('/').unwrap_or((name, "0"));
-    operator.holder(role, broker.parse().ok()?)
+    roles.holder(role, broker.parse().ok()?)
 }
 
 /// The fault with machines in place of its roles.
-pub(super) fn cast(fault: &Fault, world: &World, operator: &dyn Operator, here: NodeId) -> Fault {
+pub(super) fn cast(fault: &Fault, world: &World, roles: &dyn Roles, here: NodeId) -> Fault {
     fault.with_values(&mut |_, value| {
         let Some(name) = value.as_str().filter(|name| name.starts_with('@')) else { return };
-        let node = if name == HERE { (here != NodeId::WORLD).then_some(here) } else { holder(operator, name) };
+        let node = if name == HERE { (here != NodeId::WORLD).then_some(here) } else { holder(roles, name) };
         if let Some(node) = node {
             *value = world.name(node).into();
         }

@@ -18,6 +18,7 @@ use metaq::server::HealthProbe;
 
 use crate::checkers::Violation;
 use crate::cluster::STOP_LIMIT;
+use crate::kit::operator::Operator;
 use crate::plan::{Plan, broker_name};
 use crate::random::SimRng;
 use crate::security;
@@ -82,8 +83,12 @@ impl Hosts {
 
     /// The NameServer addresses and client options with which the administrator connects.
     pub fn connection(&self) -> (String, ClientOptions) {
-        let credentials = security::credentials("admin").into_iter();
-        (self.nameservers(), credentials.fold(security::client_options(), ClientOptions::credentials))
+        (self.nameservers(), security::admin_options())
+    }
+
+    /// The administrator on `node`.
+    pub fn operator(&self, node: NodeId) -> Operator {
+        Operator::new(&self.world, node, self.nameservers())
     }
 
     fn run(&self, node: NodeId) {

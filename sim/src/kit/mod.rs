@@ -7,6 +7,7 @@ pub(crate) mod draws;
 pub(crate) mod exact;
 pub(crate) mod hosts;
 pub(crate) mod library;
+pub(crate) mod lone_broker;
 pub(crate) mod operator;
 pub(crate) mod pipe;
 pub(crate) mod presets;

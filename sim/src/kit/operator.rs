@@ -1,137 +1,112 @@
-//! One client that talks to one broker on a fast disk, for scenarios that know the exact response to each request.
+//! The operator, who runs `metaq` commands on a simulated machine.
 
 use std::time::Duration;
 
-use metaq::proto::message::record::{BodyCrc, RecordView, iterate};
-use metaq::proto::remoting::{Command, request, response};
+use anyhow::Result;
+use futures::channel::oneshot;
+use metaq::client::ClientOptions;
+use metaq::env::Env;
+use serde_json::Value;
 
-use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::client::requests::{Pull, SendMessage};
-use crate::cluster::{Cluster, START_LIMIT};
-use crate::faults::{Fault, ProcessFault};
-use crate::payload::body_of;
-use crate::plan::Plan;
-use crate::random::Stream;
-use crate::well_known::{AUDITORS, BROKER_PORT, QUEUES, TOPIC};
-use crate::world::{NodeId, Verdict, World};
+use crate::security;
+use crate::stage::Stage;
+use crate::trace::What;
+use crate::world::{NodeId, World};
 
-/// A send request. It is not recorded in the history.
-#[derive(Clone, Debug)]
-pub struct Request {
-    pub message: u64,
-    pub topic: &'static str,
-    pub queue: i32,
-    pub bytes: usize,
-    pub properties: Vec<(&'static str, String)>,
-}
-
-impl Request {
-    /// A small message for one of the queues of [`TOPIC`].
-    pub fn new(world: &World) -> Request {
-        let message = world.next_message();
-        Request {
-            message,
-            topic: TOPIC,
-            queue: (message % u64::from(QUEUES)) as i32,
-            bytes: 20,
-            properties: Vec::new(),
-        }
-    }
-
-    pub fn with(mut self, name: &'static str, value: impl ToString) -> Request {
-        self.properties.push((name, value.to_string()));
-        self
-    }
-
-    /// Flag, born time and reconsume times, which a consumer must get as they were sent.
-    pub fn fields(&self) -> (i32, i64, i32) {
-        (self.message as i32, self.message as i64 * 1_000, (self.message % 3) as i32 * i32::from(self.bytes != 20))
-    }
-
-    pub fn command(&self) -> Command {
-        let properties: String =
-            self.properties.iter().map(|(name, value)| format!("{name}\u{1}{value}\u{2}")).collect();
-        let (flag, born_ms, reconsume_times) = self.fields();
-        let body = if self.bytes == 0 { Vec::new() } else { body_of(self.message, self.bytes) };
-        SendMessage { properties, flag, born_ms, reconsume_times, ..SendMessage::new(self.topic, self.queue) }
-            .command(body)
-    }
-}
-
-/// A cluster of one broker, and a client that sends it single requests.
+/// An operator who is about to run one command. Each command is a process of its own, with a new [`Env`].
 pub struct Operator {
-    pub cluster: Cluster,
-    pub broker: NodeId,
-    remote: Remote,
+    world: World,
+    node: NodeId,
+    pub env: Env,
+    nameservers: String,
+    options: ClientOptions,
 }
 
 impl Operator {
-    pub async fn start(world: &World, plan: &Plan) -> Operator {
-        let cluster = Cluster::start(world, plan).await;
-        let broker = cluster.brokers[0];
-        world.disk(broker).make_steady();
-        let remote = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(broker)));
-        Operator { cluster, broker, remote }
+    /// The administrator on `node`. The NameServers' addresses are separated by `;`.
+    pub fn new(world: &World, node: NodeId, nameservers: String) -> Operator {
+        Operator { world: world.clone(), node, env: world.env(node), nameservers, options: security::admin_options() }
     }
 
-    /// The broker's wall clock, in milliseconds.
-    pub fn wall(&self) -> i64 {
-        self.cluster.world.oscillator(self.broker).now().0
+    /// The administrator on the machine that a stage has for it.
+    pub fn of(stage: &Stage) -> Operator {
+        Operator::new(&stage.world, stage.clients.admin, stage.nameservers().join(";"))
     }
 
-    /// Sends a request and returns the response, whatever its code.
-    pub async fn call(&mut self, command: Command) -> Result<Command, Violation> {
-        let code = command.code;
-        let response = self.remote.call(command, Duration::from_secs(3)).await;
-        response.map_err(|error| Violation::new("a healthy broker responds", format!("request {code}: {error}")))
+    /// Connects as somebody else than the administrator.
+    pub fn with_options(self, options: ClientOptions) -> Operator {
+        Operator { options, ..self }
     }
 
-    /// Kills the broker, stops it, or under SYNC_FLUSH perhaps cuts its power; then waits until it serves again.
-    pub async fn restart(&mut self, plan: &Plan, random: &mut Stream) -> Verdict {
-        let world = &self.cluster.world;
-        let machine = world.name(self.broker);
-        let down_us = 1_000;
-        let life = world.incarnation(self.broker);
-        let fault = match random.below(3) {
-            0 => ProcessFault::CleanStop { machine, down_us },
-            1 if plan.is_sync_flush() => ProcessFault::PowerCut { machine, down_us },
-            _ => ProcessFault::Kill { machine, down_us },
-        };
-        Fault::Process(fault).apply(world);
-        let deadline = world.now() + START_LIMIT;
-        while world.incarnation(self.broker) == life && world.now() < deadline {
-            world.sleep(Duration::from_millis(10)).await;
-        }
-        self.remote.disconnect();
-        self.cluster.ask(0, Command::request(request::GET_ALL_DELAY_OFFSET)).await.map(drop)
+    /// Runs a command in the caller's task, which has to be a local one. Returns its result as JSON.
+    pub async fn run(self, command: &str, words: &[&str]) -> Result<Value> {
+        self.run_noting(command, words, |_| {}).await
     }
 
-    /// Calls `each` for the records of a queue of [`TOPIC`] from the offset `next` on, and advances `next` past them.
-    pub async fn read(
-        &mut self,
-        queue: u32,
-        next: &mut u64,
-        mut each: impl FnMut(RecordView<'_>) -> Verdict,
-    ) -> Verdict {
-        loop {
-            let pulled = self.call(pull(queue, *next)).await?;
-            if pulled.code == response::PULL_NOT_FOUND {
-                return Ok(());
-            }
-            let from = *next;
-            for record in iterate(&pulled.body, BodyCrc::Verify).flatten() {
-                *next += 1;
-                each(record)?;
-            }
-            if *next == from {
-                let finding = format!("offset {from} of queue {queue}: code {} without a whole message", pulled.code);
-                return Err(Violation::new("queues can be read", finding));
-            }
-        }
+    /// Like [`Operator::run`], and writes the command's warnings and hints to the trace.
+    pub async fn run_traced(self, command: &str, words: &[&str]) -> Result<Value> {
+        let world = self.world.clone();
+        let node = self.node;
+        self.run_noting(command, words, move |line| world.note(node, What::History, &[], line)).await
+    }
+
+    /// Like [`Operator::run`], and passes the command's warnings and hints to `note`.
+    pub async fn run_noting(self, command: &str, words: &[&str], note: impl Fn(&str) + 'static) -> Result<Value> {
+        Box::pin(metaq::simulated::run(self.env, (self.nameservers, self.options), (command, words), note)).await
+    }
+
+    /// Like [`Operator::run`], but in a task of its own on the operator's machine, which must not fail meanwhile.
+    pub async fn run_in_task(self, command: &str, words: &[&str]) -> Result<Value> {
+        self.launch(command, words, |_| {}).await.expect("the operator's machine does not fail")
+    }
+
+    /// Starts a command in a task of its own. The receiver is cancelled if the operator's machine is killed.
+    pub fn launch(
+        self,
+        command: &str,
+        words: &[&str],
+        note: impl Fn(&str) + Send + 'static,
+    ) -> oneshot::Receiver<Result<Value>> {
+        let command = command.to_owned();
+        let words = Vec::from_iter(words.iter().map(ToString::to_string));
+        let world = self.world.clone();
+        start_on(&world, self.node, move || async move {
+            let words = Vec::from_iter(words.iter().map(String::as_str));
+            self.run_noting(&command, &words, note).await
+        })
     }
 }
 
-fn pull(queue: u32, offset: u64) -> Command {
-    Pull::new(AUDITORS, TOPIC, queue, offset).command()
+/// Runs an operator's work as a local task on `node`, which must not fail meanwhile.
+pub async fn work_on<F>(world: &World, node: NodeId, work: impl FnOnce() -> F + Send + 'static) -> F::Output
+where
+    F: Future<Output: Send + 'static> + 'static,
+{
+    start_on(world, node, work).await.expect("the operator's machine does not fail")
+}
+
+fn start_on<F>(world: &World, node: NodeId, work: impl FnOnce() -> F + Send + 'static) -> oneshot::Receiver<F::Output>
+where
+    F: Future<Output: Send + 'static> + 'static,
+{
+    let (done, outcome) = oneshot::channel();
+    world.spawn_local(node, move || async move { drop(done.send(work().await)) });
+    outcome
+}
+
+/// Repeats `attempt` until it succeeds or `limit` has passed, and returns its last outcome. `pause` gets the time since
+/// the first attempt began, and gives the wait before the next.
+pub async fn repeat<T, E>(
+    world: &World,
+    limit: Duration,
+    pause: impl Fn(Duration) -> Duration,
+    mut attempt: impl AsyncFnMut() -> Result<T, E>,
+) -> Result<T, E> {
+    let began = world.now();
+    loop {
+        match attempt().await {
+            Err(_) if world.now() < began + limit => world.sleep(pause(world.now() - began)).await,
+            outcome => return outcome,
+        }
+    }
 }

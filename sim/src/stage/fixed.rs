@@ -26,7 +26,7 @@ impl Stage {
         cluster.slaves.iter().for_each(|slave| members[slave.broker].push(slave.node));
         let stage = Stage::around(cluster, plan, members);
         if !plan.workloads.is_empty() {
-            stage.world.set_operator(Arc::new(stage.clone()));
+            stage.world.set_roles(Arc::new(stage.clone()));
         }
         stage
     }

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::channel::oneshot;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use self::contents::Contents;
@@ -18,6 +17,7 @@ use self::nodes::{DATA, GROUPS, Nodes, store};
 use super::owed::ensure;
 use crate::checkers::Violation;
 use crate::draft::Draft;
+use crate::kit::operator::{repeat, work_on};
 use crate::plan::{Plan, broker_name};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -64,12 +64,10 @@ fn draft(draft: &mut Draft) {
 async fn play(world: World, plan: Arc<Plan>, way: Way) -> Verdict {
     let node = world.add_node("operator");
     let nodes = Nodes::new(&world, &plan);
-    let (done, verdict) = oneshot::channel();
-    world.spawn_local(node, move || async move { drop(done.send(Operator::work(nodes, node, plan.seed, way).await)) });
-    verdict.await.expect("the operator's machine does not fail")
+    work_on(&world, node, move || Disaster::work(nodes, node, plan.seed, way)).await
 }
 
-struct Operator {
+struct Disaster {
     world: World,
     nodes: Nodes,
     contents: Contents,
@@ -79,11 +77,11 @@ struct Operator {
     peers: Vec<NodeId>,
 }
 
-impl Operator {
+impl Disaster {
     async fn work(nodes: Nodes, node: NodeId, seed: u64, way: Way) -> Verdict {
         let world = nodes.world.clone();
         let hosts = Vec::from_iter((0..3).map(|index| nodes.add(&format!("host-{index}"))));
-        let mut it = Operator {
+        let mut it = Disaster {
             contents: Contents::new(&nodes, node, &hosts),
             random: world.random("operator"),
             survivor: hosts[(seed % 3) as usize],
@@ -286,12 +284,6 @@ pub(super) async fn wait<T>(
     checker: &'static str,
     attempt: impl AsyncFn() -> Result<T, String>,
 ) -> Result<T, Violation> {
-    let deadline = world.now() + WORKS_WITHIN;
-    loop {
-        match attempt().await {
-            Ok(value) => return Ok(value),
-            Err(finding) if world.now() > deadline => return Err(Violation::new(checker, finding)),
-            Err(_) => world.sleep(Duration::from_millis(500)).await,
-        }
-    }
+    let outcome = repeat(world, WORKS_WITHIN, |_| Duration::from_millis(500), attempt).await;
+    outcome.map_err(|finding| Violation::new(checker, finding))
 }

@@ -13,7 +13,6 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::select_all;
 use metaq::actors::failover::Phase;
-use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
@@ -21,6 +20,7 @@ use metaq::server::BrokerHandle;
 use metaq::server::recovery::Recovery;
 use serde_json::Value;
 
+use crate::kit::operator::Operator;
 use crate::plan::{Plan, broker_name};
 use crate::random::SimRng;
 use crate::security;
@@ -111,13 +111,8 @@ impl Nodes {
 
     /// Runs a command of the administrator on `node`.
     pub async fn command(&self, node: NodeId, peers: &[NodeId], command: &str, words: &str) -> anyhow::Result<Value> {
-        let world = self.world.clone();
-        let options = security::credentials("admin").into_iter();
-        let options = options.fold(security::client_options(), ClientOptions::credentials);
         let words = Vec::from_iter(words.split_whitespace());
-        let env = world.env(node);
-        let note = move |line: &str| world.note(node, What::History, &[], line);
-        metaq::simulated::run(env, (self.addresses(peers), options), (command, &words), note).await
+        Operator::new(&self.world, node, self.addresses(peers)).run_traced(command, &words).await
     }
 
     /// Switches a machine on, and runs `store recover` there. Returns what the folder lacks, or `None` if the command has

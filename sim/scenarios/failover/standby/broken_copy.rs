@@ -3,7 +3,7 @@
 use metaq::env::Disk;
 
 use super::log::Log;
-use super::{Operator, WORKS};
+use super::{Sites, WORKS};
 use crate::disk::disk_of;
 use crate::scenarios::failover::recovery::wait;
 use crate::sometimes;
@@ -12,7 +12,7 @@ use crate::world::Verdict;
 
 const GOES_ON: &str = "a standby goes on with its other copies";
 
-impl Operator {
+impl Sites {
     /// Breaks one copy for the time of an election in the other replica group, and repairs it while the standby runs.
     pub(super) async fn break_copy(&mut self) -> Verdict {
         self.await_standby().await?;

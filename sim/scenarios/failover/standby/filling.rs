@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::clients::{Sent, TOPIC};
 use super::log::Log;
-use super::{Operator, WORKS};
+use super::{Sites, WORKS};
 use crate::disk::DriveSettings;
 use crate::faults::fill;
 use crate::kit::promises::OWED_KEPT;
@@ -21,7 +21,7 @@ const NAMED: &str = "a full disk names the group that holds it";
 /// A machine, and the folder of its store.
 type Replica = (NodeId, PathBuf);
 
-impl Operator {
+impl Sites {
     pub(super) async fn fill_disks(&mut self) -> Verdict {
         self.clients.book().is_slow = false;
         self.sleep_ms(8_000, 12_000).await;

@@ -6,7 +6,7 @@ use metaq::proto::remoting::response;
 
 use super::clients::TOPIC;
 use super::log::Log;
-use super::{FORGOTTEN, KEPT, Operator, WORKS};
+use super::{FORGOTTEN, KEPT, Sites, WORKS};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::client::requests::SendMessage;
@@ -28,7 +28,7 @@ const REPLACED_WITHIN: Duration = Duration::from_secs(40);
 /// Less than the pause before a retry, so that the first site delivers none of those that the standby lacks.
 const LOG_HELD_UP: Duration = Duration::from_secs(4);
 
-impl Operator {
+impl Sites {
     /// Up to three faults. The cluster is whole before each, so it loses nothing.
     pub(super) async fn disturb(&mut self) -> Verdict {
         self.sleep_ms(2_000, 4_000).await;

@@ -13,7 +13,6 @@ mod second_site;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use futures::channel::oneshot;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::Millis;
 use serde_json::Value;
@@ -23,6 +22,7 @@ use super::recovery::nodes::Nodes;
 use super::recovery::wait;
 use crate::checkers::Violation;
 use crate::draft::Draft;
+use crate::kit::operator::work_on;
 use crate::plan::{BUCKET_HOURS, Plan};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -115,13 +115,11 @@ fn draft(d: &mut Draft) {
 
 async fn play(world: World, plan: Arc<Plan>, story: Story) -> Verdict {
     let node = world.add_node("operator");
-    let (done, verdict) = oneshot::channel();
     let own = world.clone();
-    world.spawn_local(node, move || async move { drop(done.send(Operator::new(own, plan, node).work(story).await)) });
-    verdict.await.expect("the operator's machine does not fail")
+    work_on(&world, node, move || async move { Sites::new(own, plan, node).work(story).await }).await
 }
 
-struct Operator {
+struct Sites {
     world: World,
     plan: Arc<Plan>,
     node: NodeId,
@@ -135,8 +133,8 @@ struct Operator {
     beside_standby: NodeId,
 }
 
-impl Operator {
-    fn new(world: World, plan: Arc<Plan>, node: NodeId) -> Operator {
+impl Sites {
+    fn new(world: World, plan: Arc<Plan>, node: NodeId) -> Sites {
         let mut random = world.random("operator");
         let site = Nodes::as_up(&world, &plan, 1);
         let hosts = Vec::from_iter(["a", "b", "c"].map(|name| site.add(&format!("host-{name}"))));
@@ -144,7 +142,7 @@ impl Operator {
         let round_trip_ms = *random.pick(&ROUND_TRIPS_MS);
         let [standby, beside_standby] =
             [STANDBY, "beside-standby"].map(|name| standby::add_distant(&world, name, round_trip_ms));
-        let it = Operator { world, plan, node, random, clients, site, hosts, standby, beside_standby };
+        let it = Sites { world, plan, node, random, clients, site, hosts, standby, beside_standby };
         it.synchronize_clocks();
         it
     }

@@ -7,7 +7,7 @@ use metaq::env::Millis;
 
 use super::clients::{POPPERS, PULLERS, TOPIC};
 use super::log::Log;
-use super::{HARMLESS, OWED, Operator, PREFIX, WORKS};
+use super::{HARMLESS, OWED, PREFIX, Sites, WORKS};
 use crate::checkers::Violation;
 use crate::client::peer::{Peer, Retry};
 use crate::client::requests::SendMessage;
@@ -26,7 +26,7 @@ use crate::world::{NodeId, Verdict};
 const RECOVERY_WAITS: u64 = 50;
 const RETRY: Retry = Retry { limit: Duration::from_secs(2), within: Some(Duration::from_secs(40)), checker: WORKS };
 
-impl Operator {
+impl Sites {
     pub(super) async fn lose_site_and_take_over(&mut self) -> Verdict {
         let (old_site, old_hosts) = (self.site.clone(), self.hosts.clone());
         old_hosts.iter().for_each(|host| self.world.power_cut(*host));

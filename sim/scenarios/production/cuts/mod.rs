@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use futures::FutureExt;
-use futures::channel::oneshot;
 use futures::future::{Either, select};
 use serde_json::Value;
 
@@ -19,6 +18,7 @@ use self::traffic::{Traffic, USER};
 use crate::checkers::Violation;
 use crate::draft::Draft;
 use crate::kit::hosts::Hosts;
+use crate::kit::operator::{repeat, work_on};
 use crate::net::{LinkState, PortFilter};
 use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
@@ -95,13 +95,12 @@ async fn play(world: World, plan: Arc<Plan>, story: Story) -> Verdict {
     hosts.nodes.iter().for_each(|node| front::serve_checks(&hosts, *node, row.groups));
     front::start(&hosts, balancer, row.front, row.groups);
     let node = world.add_node("client");
-    let (done, verdict) = oneshot::channel();
-    world.spawn_local(node, move || async move {
+    work_on(&world, node, move || async move {
         let mut trial = Trial { world: hosts.world.clone(), places: Vec::new(), hosts, node, balancer, row, story };
         let played = trial.play().await;
-        drop(done.send(played.map_err(|it| Violation::new(it.checker, format!("{}; {row:?}", it.finding)))));
-    });
-    verdict.await.expect("the client's machine does not fail")
+        played.map_err(|it| Violation::new(it.checker, format!("{}; {row:?}", it.finding)))
+    })
+    .await
 }
 
 struct Trial {
@@ -144,20 +143,13 @@ impl Trial {
     /// Runs a command as the administrator, and returns its rows.
     async fn metaq(&self, command: &str, words: &[&str]) -> Result<Vec<Value>> {
         self.world.note(self.node, What::History, &[], &format!("metaq {command} {}", words.join(" ")));
-        let env = self.world.env(self.node);
-        let running = metaq::simulated::run(env, self.hosts.connection(), (command, words), |_: &str| {});
-        let result = Box::pin(running).await.with_context(|| format!("`{command}` fails"))?;
+        let result =
+            self.hosts.operator(self.node).run(command, words).await.with_context(|| format!("`{command}` fails"))?;
         Ok(result.as_array().cloned().unwrap_or_default())
     }
 
     async fn within(&self, limit: Duration, check: impl AsyncFn() -> Result<()>) -> Result<()> {
-        let deadline = self.world.now() + limit;
-        loop {
-            match check().await {
-                Err(_) if self.world.now() < deadline => self.world.sleep(2 * LOOK_EVERY).await,
-                outcome => return outcome,
-            }
-        }
+        repeat(&self.world, limit, |_| 2 * LOOK_EVERY, check).await
     }
 
     async fn check_whole(&self) -> Result<()> {

@@ -9,9 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::channel::oneshot;
 use futures::future::{Either, select};
-use metaq::client::ClientOptions;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
 use serde_json::Value;
@@ -22,6 +20,7 @@ use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::kit::hosts::{self, GROUPS, Hosts};
+use crate::kit::operator::{Operator, repeat, work_on};
 use crate::plan::{Plan, broker_name};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
@@ -67,22 +66,17 @@ pub const REPLICA_GROUPS: Scenario = Scenario {
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let hosts = Hosts::start(&world, &plan);
     let node = world.add_node("operator");
-    let (done, verdict) = oneshot::channel();
-    world.spawn_local(node, move || async move { drop(done.send(Operator::work(hosts, node).await)) });
-    verdict.await.expect("the operator's machine does not fail")?;
+    work_on(&world, node, move || Steps::work(hosts, node)).await?;
     sometimes!("several replica groups were judged as one cluster");
     Ok(())
 }
 
 /// Runs a command, and notes it and its lines in the trace.
-async fn run(hosts: &Hosts, node: NodeId, options: ClientOptions, command: &str, words: &str) -> anyhow::Result<Value> {
-    let world = hosts.world.clone();
-    let words = Vec::from_iter(words.split_whitespace());
-    let note = move |line: &str| world.note(node, What::History, &[], line);
-    metaq::simulated::run(hosts.world.env(node), (hosts.nameservers(), options), (command, &words), note).await
+async fn run(operator: Operator, command: &str, words: &str) -> anyhow::Result<Value> {
+    operator.run_traced(command, &Vec::from_iter(words.split_whitespace())).await
 }
 
-struct Operator {
+struct Steps {
     hosts: Hosts,
     node: NodeId,
     random: Stream,
@@ -98,10 +92,10 @@ struct Operator {
     values: i32,
 }
 
-impl Operator {
+impl Steps {
     async fn work(hosts: Hosts, node: NodeId) -> Verdict {
         let mut random = hosts.world.random("operator");
-        let mut it = Operator {
+        let mut it = Steps {
             hosts,
             node,
             groups_max: *random.pick(&[2, 3, 3]),
@@ -168,7 +162,7 @@ impl Operator {
     async fn command(&self, command: &str, words: &str) -> anyhow::Result<Value> {
         let world = &self.hosts.world;
         world.note(self.node, What::History, &[], &format!("metaq {command} {words}"));
-        let running = run(&self.hosts, self.node, self.hosts.connection().1, command, words).boxed_local();
+        let running = run(self.hosts.operator(self.node), command, words).boxed_local();
         let outcome = match select(running, world.sleep(COMMAND_LIMIT)).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(_) => Err(anyhow::anyhow!("it does not end")),
@@ -180,16 +174,10 @@ impl Operator {
     async fn wait<T>(
         &self,
         checker: &'static str,
-        mut check: impl AsyncFnMut() -> Result<T, String>,
+        check: impl AsyncFnMut() -> Result<T, String>,
     ) -> Result<T, Violation> {
-        let world = &self.hosts.world;
-        let deadline = world.now() + HEALTHY_WITHIN;
-        loop {
-            match check().await {
-                Err(_) if world.now() < deadline => world.sleep(Duration::from_secs(1)).await,
-                outcome => return outcome.map_err(|finding| Violation::new(checker, finding)),
-            }
-        }
+        let outcome = repeat(&self.hosts.world, HEALTHY_WITHIN, |_| Duration::from_secs(1), check).await;
+        outcome.map_err(|finding| Violation::new(checker, finding))
     }
 
     async fn insist(&self, command: &str, words: &str) -> Result<Value, Violation> {
@@ -201,7 +189,7 @@ impl Operator {
 
     /// The rows of `cluster groups`.
     async fn groups(&self) -> Result<Vec<Value>, String> {
-        let listed = run(&self.hosts, self.node, self.hosts.connection().1, "cluster groups", "").await;
+        let listed = run(self.hosts.operator(self.node), "cluster groups", "").await;
         Ok(listed.map_err(|error| format!("{error:#}"))?.as_array().cloned().unwrap_or_default())
     }
 
@@ -218,10 +206,7 @@ impl Operator {
             }
             let is_healthy =
                 |findings: Value| findings.as_array().into_iter().flatten().all(|row| row["state"] != "FAILED");
-            match run(&self.hosts, self.node, self.hosts.connection().1, "cluster health", "")
-                .await
-                .is_ok_and(is_healthy)
-            {
+            match run(self.hosts.operator(self.node), "cluster health", "").await.is_ok_and(is_healthy) {
                 true => self.read_masters_back(&groups).await,
                 false => Err("`cluster health` fails".to_owned()),
             }
@@ -316,7 +301,14 @@ impl Operator {
                 let old = secrets[last_revoked.saturating_sub(random.below(2) as usize)];
                 let options = security::client_options().credentials(Credentials::new(USER, format!("secret-{old}")));
                 let broker = broker_name(random.below(GROUPS as u64) as usize);
-                if run(&hosts, node, options, "group create", &format!("probe --replace -b {broker}")).await.is_ok() {
+                if run(
+                    hosts.operator(node).with_options(options),
+                    "group create",
+                    &format!("probe --replace -b {broker}"),
+                )
+                .await
+                .is_ok()
+                {
                     hosts.world.violated(Violation::new(
                         REVOKED,
                         format!("secret-{old} works at {broker}, and secret-{valid} has replaced it"),

@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{join5, ready};
-use metaq::client::{
-    Action, Client, ClientOptions, ConsumeFrom, Durability, LocalTransaction, Message, OrderlyAction, Received,
-};
+use metaq::client::{Action, Client, ConsumeFrom, Durability, LocalTransaction, Message, OrderlyAction, Received};
 
 use super::{EMPTY, IN_ORDER, UNSKIPPED};
 use crate::checkers::Violation;
@@ -87,20 +85,14 @@ pub struct App {
     book: Arc<Mutex<Book>>,
 }
 
-pub fn connection(stage: &Stage) -> (String, ClientOptions) {
-    (
-        stage.nameservers().join(";"),
-        security::credentials("admin").into_iter().fold(security::client_options(), ClientOptions::credentials),
-    )
-}
-
 impl App {
     pub fn start(stage: &Stage) -> App {
         let app = App { stage: stage.clone(), book: Arc::default() };
         let node = stage.world.add_node("application");
         let own = app.clone();
         stage.world.spawn_local(node, move || async move {
-            let (nameservers, options) = connection(&own.stage);
+            let nameservers = own.stage.nameservers().join(";");
+            let options = security::admin_options();
             let client = Client::with_options(&own.stage.world.env(node), &nameservers, options)
                 .expect("the addresses are fine");
             let absent = futures::future::join(own.push(&client, AWAY), own.push(&client, TARDY));

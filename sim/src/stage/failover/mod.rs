@@ -95,7 +95,7 @@ impl Stage {
         let peers = if by_hand { Vec::new() } else { stage.nameservers() };
         stage.machines().peers = stage.controllers.iter().map(|node| (*node, peers.clone())).collect();
         stage.machines().flagged = stage.members.concat().into_iter().filter(|_| !by_hand).collect();
-        world.set_operator(Arc::new(stage.clone()));
+        world.set_roles(Arc::new(stage.clone()));
         world.network().exempt_from_frame_rules(HA_PORT);
         stage.start_watching();
         stage

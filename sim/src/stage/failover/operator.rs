@@ -18,14 +18,14 @@ use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
 use crate::disk::{Snapshot, disk_of};
-use crate::faults::{DiskFate, GroupFault, Operator, has_stale_names, role};
+use crate::faults::{DiskFate, GroupFault, Roles, has_stale_names, role};
 use crate::plan::broker_name;
 use crate::sometimes;
 use crate::stage::Stage;
 use crate::trace::What;
 use crate::world::{NodeId, Verdict};
 
-impl Operator for Stage {
+impl Roles for Stage {
     fn holder(&self, name: &str, broker: usize) -> Option<NodeId> {
         let leader = || self.watch().voters.leader().or(self.controllers.first().copied());
         match name {

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use metaq::client::ClientOptions;
 use metaq::proto::controller::Group;
 use metaq::proto::remoting::{Command, request};
 use serde_json::Value;
@@ -14,6 +13,7 @@ use crate::client::Remote;
 use crate::commit_log::Segments;
 use crate::faults::{DiskFate, Fault, NetFault};
 use crate::inspect::same_log;
+use crate::kit::operator::Operator;
 use crate::plan::broker_name;
 use crate::stage::Stage;
 use crate::standby::{self, CATCHES_UP, STANDBY, TRUE_LAG, UNCOUNTED};
@@ -144,9 +144,6 @@ impl Stage {
     }
 
     async fn command(&self, command: &str, words: &[&str]) -> anyhow::Result<Value> {
-        let options = security::credentials("admin").into_iter();
-        let options = options.fold(security::client_options(), ClientOptions::credentials);
-        let env = self.world.env(self.clients.admin);
-        metaq::simulated::run(env, (self.nameservers().join(";"), options), (command, words), |_| {}).await
+        Operator::of(self).run(command, words).await
     }
 }

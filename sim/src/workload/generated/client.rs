@@ -21,6 +21,7 @@ use crate::client::Remote;
 use crate::client::sdk::Sdk;
 use crate::faults::REPEATED;
 use crate::kit::changes;
+use crate::kit::operator::Operator;
 use crate::manual::RECOVERY;
 use crate::plan::{Phase, Step, broker_name};
 use crate::random::Stream;
@@ -262,15 +263,21 @@ impl Client {
         self.command_with(intent, name, &words).await
     }
 
+    /// The administrator on this client's machine.
+    pub fn operator(&self) -> Operator {
+        let stage = &self.run.stage;
+        Operator::new(&stage.world, self.node, stage.nameservers().join(";"))
+    }
+
     /// Runs the CLI command `name` with exactly these arguments.
     pub async fn command_with(&mut self, intent: Intent, name: &'static str, words: &[&str]) -> Taken<(Call, Value)> {
         let has_warned = Rc::new(Cell::new(false));
         let warned = Rc::clone(&has_warned);
         let note = move |line: &str| warned.set(warned.get() || line.contains("has no master"));
-        let env = self.run.stage.world.env(self.node);
+        let operator = self.operator();
 
         let pending = self.begin(intent.lenient(), None);
-        let result = metaq::simulated::run(env, self.run.connection(), (name, words), note).await;
+        let result = operator.run_noting(name, words, note).await;
         let outcome = if result.is_ok() && !has_warned.get() { Outcome::Done } else { Outcome::Unknown };
         let has_ended =
             outcome == Outcome::Done || pending.calm_since.is_some() && self.run.calm_since() == pending.calm_since;
@@ -480,9 +487,7 @@ impl Run {
 
     /// The NameServer addresses, and the options with which the client library connects as the administrator.
     pub fn connection(&self) -> (String, ClientOptions) {
-        let options =
-            security::credentials("admin").into_iter().fold(security::client_options(), ClientOptions::credentials);
-        (self.stage.nameservers().join(";"), options)
+        (self.stage.nameservers().join(";"), security::admin_options())
     }
 
     /// The timeout for a step that depends on routes. A NameServer that missed a change learns of it with the broker's

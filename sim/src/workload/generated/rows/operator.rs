@@ -221,7 +221,7 @@ pub async fn replace(c: &mut Client) -> Taken {
             watching.set(watching.get() || line.starts_with("watching"));
         };
         let words = [&old, "--with", &new, "--plan", file, "--ordered", "ignore"];
-        let command = metaq::simulated::run(world.env(node), c.run.connection(), ("broker replace", &words), note);
+        let command = c.operator().run_noting("broker replace", &words, note);
         let has_moved =
             || is_watching.get().then_some(()).ok_or_else(|| "`broker replace` has not drained the broker".to_owned());
 

@@ -1,4 +1,4 @@
-//! The operator runs command lines, prepares cases, and waits until the cluster is whole.
+//! The cluster on which commands are tried: it runs command lines, prepares cases, and waits until it is whole.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -20,6 +20,7 @@ use crate::checkers::Violation;
 use crate::client::requests::{self, SendMessage};
 use crate::interruptions::Step;
 use crate::kit::hosts::{GROUPS, Hosts};
+use crate::kit::operator::repeat;
 use crate::plan::broker_name;
 use crate::trace::What;
 use crate::world::{NodeId, Verdict, World};
@@ -30,16 +31,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 const STOP_FOR: Duration = Duration::from_millis(250);
 
 /// Repeats a check until it passes, for as long as the manual gives a cluster to recover or to finish a change.
-pub(super) async fn eventually<T>(world: &World, mut check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-    let began = world.now();
-    loop {
-        match check().await {
-            Err(_) if world.now() < began + manual::RECOVERY.max(manual::KEY_QUEUES_STORED) => {
-                world.sleep(LOOK_EVERY.max((world.now() - began) / 4)).await
-            }
-            outcome => return outcome,
-        }
-    }
+pub(super) async fn eventually<T>(world: &World, check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    repeat(world, manual::RECOVERY.max(manual::KEY_QUEUES_STORED), |waited| LOOK_EVERY.max(waited / 4), check).await
 }
 
 /// Makes an error a finding of `checker`.
@@ -47,7 +40,7 @@ pub(super) fn finding_of(checker: &'static str) -> impl Fn(anyhow::Error) -> Vio
     move |error| Violation::new(checker, format!("{error:#}"))
 }
 
-pub(super) struct Operator {
+pub(super) struct Testbed {
     pub hosts: Hosts,
     pub node: NodeId,
     pub servers: Servers,
@@ -64,22 +57,22 @@ pub(super) struct Running {
     pub last_line: Arc<Mutex<String>>,
 }
 
-impl Operator {
+impl Testbed {
     /// Starts all replica groups, and creates what the traffic needs.
-    pub async fn start(hosts: Hosts, node: NodeId) -> Result<Operator, Violation> {
+    pub async fn start(hosts: Hosts, node: NodeId) -> Result<Testbed, Violation> {
         hosts.wanted().iter_mut().for_each(|group| group.runs = true);
         let servers = Servers::new(&hosts, node);
         let terminal = hosts.world.add_node("terminal");
         hosts.world.env(terminal).disk.create_dir_all(Path::new("/data")).expect("its disk has no faults");
-        let mut operator = Operator { hosts, node, servers, terminal, preparations: 0 };
-        operator.await_whole(GROUPS).await.map_err(finding_of(WORKS))?;
+        let mut testbed = Testbed { hosts, node, servers, terminal, preparations: 0 };
+        testbed.await_whole(GROUPS).await.map_err(finding_of(WORKS))?;
         let lines = [
             format!("topic create {FIFO} -q 1 --type fifo"),
             format!("topic create {PLAIN} -q 1"),
             format!("group create {READERS}"),
         ];
-        operator.prepare(&lines.map(Step::Run)).await?;
-        Ok(operator)
+        testbed.prepare(&lines.map(Step::Run)).await?;
+        Ok(testbed)
     }
 
     pub fn note(&self, text: &str) {
@@ -91,9 +84,7 @@ impl Operator {
         let line = self.expand(line);
         self.note(&format!("metaq {line}"));
         let (name, words) = table::split(&line);
-        let env = self.hosts.world.env(self.node);
-        let running = metaq::simulated::run(env, self.hosts.connection(), (name.as_str(), &words[..]), |_: &str| {});
-        Box::pin(running).await.with_context(|| format!("`{line}` fails"))
+        self.hosts.operator(self.node).run(&name, &words).await.with_context(|| format!("`{line}` fails"))
     }
 
     /// Starts a line at the terminal. It makes its first request when the caller next waits.
@@ -103,24 +94,20 @@ impl Operator {
         let line = self.expand(line);
         world.note(terminal, What::History, &[], &format!("metaq {line}"));
 
-        let mut env = world.env(terminal);
-        let tap = Tap::new(Arc::clone(&env.net));
-        env.net = Arc::new(tap.clone());
-        let connection = match login {
-            Some(login) => (self.hosts.nameservers(), security::client_options().credentials(credentials(login))),
-            None => self.hosts.connection(),
-        };
+        let mut operator = self.hosts.operator(terminal);
+        let tap = Tap::new(Arc::clone(&operator.env.net));
+        operator.env.net = Arc::new(tap.clone());
+        if let Some(login) = login {
+            operator = operator.with_options(security::client_options().credentials(credentials(login)));
+        }
         let last_line = Arc::new(Mutex::new(String::new()));
         let printed = Arc::clone(&last_line);
         let note = move |text: &str| {
             world.note(terminal, What::History, &[], text);
             *printed.lock().expect("no holder panics") = text.to_owned();
         };
-        let (done, outcome) = oneshot::channel();
-        self.hosts.world.spawn_local(terminal, move || async move {
-            let (name, words) = table::split(&line);
-            drop(done.send(metaq::simulated::run(env, connection, (name.as_str(), &words[..]), note).await));
-        });
+        let (name, words) = table::split(&line);
+        let outcome = operator.launch(&name, &words, note);
         Running { tap, outcome, last_line }
     }
 
