@@ -6,7 +6,7 @@ from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 
-from production.load import in_background
+from production.traffic import in_background
 
 from .checks import DEPLOY, INPUTS, Checks, eventually, expect, refused
 from .kubernetes.cluster import Cluster

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from harness.ledger import missing
 from harness.sdk.agent import Agent, Client
 from production.load import trusting
 from production.network import Host
@@ -66,7 +67,7 @@ class Clients(contextlib.ExitStack):
     def expect_stored(self, node: Node, groups: int) -> None:
         """The topic has all acknowledged messages, and each producer has reached each replica group."""
         stored = [json.loads(line) for line in node.metaq("tail", TOPIC, "--from=begin", "--json").splitlines()]
-        expect("lost messages", self._acknowledged - {message["body"] for message in stored}, set())
+        expect("lost messages", missing(self._acknowledged, (message["body"] for message in stored)), [])
         for name in self._producers:
             reached = {message["broker"] for message in stored if message["body"].startswith(name)}
             expect(f"replica groups with messages of {name}", len(reached), groups)
@@ -74,4 +75,4 @@ class Clients(contextlib.ExitStack):
     def _expect_consumed(self) -> None:
         for name, consumer in self._consumers.items():
             received = {message["body"] for message in list(consumer.told)}
-            expect(f"messages that {name} lacks", self._acknowledged - received, set())
+            expect(f"messages that {name} lacks", missing(self._acknowledged, received), [])

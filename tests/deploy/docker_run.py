@@ -6,6 +6,8 @@ import sys
 from functools import partial
 from pathlib import Path
 
+from harness.ledger import missing
+
 from . import flood, laptop, pages
 from .checks import WAIT_SECONDS, Checks, eventually, expect, run
 from .clients import TOPIC, Clients, Place
@@ -71,7 +73,7 @@ class Run:
         # The reader has a container of its own, so its memory does not count as the broker's.
         reader = ["run", "--rm", "--network=host", "--no-healthcheck", self.engine.image.name]
         stored = self.engine.docker(*reader, "tail", "Large", "--from=begin", "--format={key}").split()
-        expect("lost messages", acknowledged - set(stored), set())
+        expect("lost messages", missing(acknowledged, stored), [])
         self.clients.exchange()
         self.clients.expect_stored(self.node, groups=1)
 

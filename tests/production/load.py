@@ -8,19 +8,18 @@ import contextlib
 import itertools
 import json
 import secrets
-import threading
 import time
-from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from harness.ledger import Phase, Send, missing
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
 
 from .deployment import LIMIT_SECONDS, USER, Deployment
-from .matrix.ledger import Ledger, Phase, Send
+from .traffic import Owed, Traffic, in_background
 
 JAVA_REMOTING, JAVA_GRPC, PYTHON_GRPC = "Java remoting", "Java gRPC", "Python gRPC"
 AGENTS = {JAVA_REMOTING: "remoting", JAVA_GRPC: "java", PYTHON_GRPC: "python"}
@@ -109,25 +108,15 @@ def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: o
     return agent.start(kind, **arguments)
 
 
-def in_background(action: Callable[..., None], *arguments: object) -> threading.Thread:
-    thread = threading.Thread(target=action, args=arguments, daemon=True)
-    thread.start()
-    return thread
-
-
-class Load(contextlib.ExitStack):
+class Load(Traffic):
     def __init__(self, deployment: Deployment, shape: Shape) -> None:
-        super().__init__()
-        self.deployment = deployment
+        super().__init__(deployment)
         self.shape = shape
         self.pairs: list[Pair] = []
         # A new group starts at the end of its topic, so consumers owe only what is acknowledged after this time.
         self.warm_since = 0.0
         self._topics = [f"Load{number}" for number in range(shape.topics)]
         self._backlog: dict[str, set[str]] = {}
-        self._stopping = threading.Event()
-        self._senders: list[threading.Thread] = []
-        self.callback(self._stopping.set)
 
     def start(self) -> None:
         """Returns once every client works."""
@@ -161,9 +150,7 @@ class Load(contextlib.ExitStack):
             )
             producer = start_client(self.deployment, agent, "producer", endpoint=endpoint, topic=topic)
             pairs.append(Pair(library, name, topic, endpoint, producer, consumer))
-            sender = threading.Thread(target=self._send, args=(pairs[-1],), daemon=True)
-            sender.start()
-            self._senders.append(sender)
+            self._senders.append(in_background(self._send, pairs[-1]))
         return pairs
 
     def _send(self, pair: Pair) -> None:
@@ -185,11 +172,6 @@ class Load(contextlib.ExitStack):
         producer = start_client(self.deployment, pair.producer.agent, "producer", endpoint=pair.endpoint, topic=topic)
         sent = (producer.send(topic, body(f"backlog-{number}", size)) for number in range(count))
         self._backlog[topic] = {label(message["body"]) for message in sent}
-
-    def stop_sending(self) -> None:
-        self._stopping.set()
-        for sender in self._senders:
-            sender.join()
 
     def await_working(self, pairs: list[Pair], seconds: float) -> None:
         """Waits until these clients all work at once, judging by what they do from now on."""
@@ -220,19 +202,14 @@ class Load(contextlib.ExitStack):
         """What the pair's consumer has to get."""
         return {key: at for key, at in self.acknowledged(pair.topic).items() if at > self.warm_since}
 
-    def unconsumed(self) -> Counter[str]:
-        """How many acknowledged messages each consumer lacks, if any."""
-        lacking: Counter[str] = Counter()
-        for pair in self.pairs:
-            sends = [Send(its_label, None, Phase.EVENT, at, at) for its_label, at in self.owed(pair).items()]
-            lacking[pair.name] = len(Ledger(sends, 0, 0, pair.deliveries()).missing(*Phase))
-        return +lacking
+    def _owed(self) -> Owed:
+        return {
+            pair.name: [Send(its_label, None, Phase.EVENT, at, at) for its_label, at in self.owed(pair).items()]
+            for pair in self.pairs
+        }
 
-    def await_consumers(self) -> None:
-        with contextlib.suppress(TimeoutError):
-            wait_until(lambda: not self.unconsumed(), LIMIT_SECONDS, "the consumers")
-        if lacking := self.unconsumed():
-            raise AssertionError(f"after {LIMIT_SECONDS} s, consumers lack acknowledged messages: {dict(lacking)}")
+    def _deliveries(self, group: str) -> list[tuple[str, float]]:
+        return next(pair for pair in self.pairs if pair.name == group).deliveries()
 
     def read_back(self) -> tuple[int, list[str]]:
         """Reads every topic from its start. Returns the number of acknowledged messages, and those that are lost."""
@@ -240,5 +217,5 @@ class Load(contextlib.ExitStack):
         lost = []
         for topic, labels in expected.items():
             lines = self.deployment.metaq("tail", topic, "--from", "begin", "--json").splitlines()
-            lost += sorted(labels - {label(json.loads(line)["body"]) for line in lines})
+            lost += missing(sorted(labels), (label(json.loads(line)["body"]) for line in lines))
         return sum(map(len, expected.values())), lost

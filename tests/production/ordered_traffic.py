@@ -3,38 +3,37 @@
 import contextlib
 import itertools
 import subprocess
-import threading
 import time
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 
+from harness.ledger import Ledger, Phase, Send
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed
 
 from .deployment import LIMIT_SECONDS, Deployment
 from .load import AGENTS, JAVA_REMOTING, start_agents, start_client
-from .matrix.ledger import Ledger, Phase, Send
+from .traffic import Owed, Traffic, in_background
 
 ORDERED, PLAIN = "Ordered", "Plain"
 KEYS = 6
 
 
-class Traffic(contextlib.ExitStack):
+class OrderedTraffic(Traffic):
     """Each library sends to both topics, and consumes both. A body is `LIBRARY-KEY NUMBER`."""
 
     def __init__(self, deployment: Deployment, libraries: Collection[str] = AGENTS, rest_seconds: float = 0.1) -> None:
-        super().__init__()
-        self.deployment = deployment
+        super().__init__(deployment)
         self.acknowledged: dict[str, list[Send]] = {ORDERED: [], PLAIN: []}
         self.failed = 0
         self._libraries = libraries
         self._rest_seconds = rest_seconds
-        # Of each group and topic, the running consumer last.
-        self._consumers: dict[tuple[str, str], list[Client]] = defaultdict(list)
+        # Of each group, the running consumer last.
+        self._consumers: dict[str, list[Client]] = defaultdict(list)
+        self._topic_of: dict[str, str] = {}
         self._agents = self.enter_context(contextlib.ExitStack())
         self._numbers: dict[tuple[str, str], Iterator[int]] = defaultdict(itertools.count)
-        self._senders: list[threading.Thread] = []
-        self._stopping = threading.Event()
+        # The senders stop before the agents do.
         self.callback(self._stopping.set)
 
     def start(self) -> None:
@@ -66,10 +65,10 @@ class Traffic(contextlib.ExitStack):
         consumer = start_client(
             deployment, agent, "push", endpoint=endpoint, topic=topic, group=group, filter="*", orderly=topic == ORDERED
         )
-        self._consumers[group, topic].append(consumer)
+        self._topic_of[group] = topic
+        self._consumers[group].append(consumer)
         producer = start_client(deployment, agent, "producer", endpoint=endpoint, topic=topic)
-        self._senders.append(threading.Thread(target=self._send, args=(producer, topic), daemon=True))
-        self._senders[-1].start()
+        self._senders.append(in_background(self._send, producer, topic))
 
     def _send(self, producer: Client, topic: str) -> None:
         for number in self._numbers[producer.agent.name, topic]:
@@ -99,34 +98,13 @@ class Traffic(contextlib.ExitStack):
 
         wait_until(have_all_keys, LIMIT_SECONDS, "each key to take a send")
 
-    def await_consumers(self) -> None:
-        owed = {topic: list(sends) for topic, sends in self.acknowledged.items()}
+    def _owed(self) -> Owed:
+        return {group: list(self.acknowledged[topic]) for group, topic in self._topic_of.items()}
 
-        def lacking() -> dict[tuple[str, str], set[str]]:
-            time.sleep(0.25)
-            missing = {reader: {send.body for send in it.missing(*Phase)} for reader, it in self._ledgers(owed).items()}
-            return {reader: bodies for reader, bodies in missing.items() if bodies}
+    def _deliveries(self, group: str) -> list[tuple[str, float]]:
+        return [(it["body"], it["came"]) for consumer in self._consumers[group] for it in list(consumer.told)]
 
-        def wait() -> None:
-            with contextlib.suppress(TimeoutError):
-                wait_until(lambda: not lacking(), LIMIT_SECONDS, "the consumers")
-
-        wait()
-        late = lacking()
-        if not late:
-            return
-        for (group, topic), bodies in late.items():
-            self._describe(group, topic, bodies)
-        # Waiting on tells a stall from a loss. Both are failures.
-        wait()
-        counts = {group: len(bodies) for (group, _), bodies in late.items()}
-        left = {group: len(bodies) for (group, _), bodies in lacking().items()}
-        raise AssertionError(
-            f"consumers lack acknowledged messages after {LIMIT_SECONDS} s: {counts}; "
-            f"after twice that time: {left or 'none'}"
-        )
-
-    def _describe(self, group: str, topic: str, bodies: set[str]) -> None:
+    def _describe(self, group: str, bodies: list[str]) -> None:
         """Prints where the messages are that a group lacks, and what the brokers say of the group."""
 
         def output(*words: str) -> str:
@@ -138,6 +116,7 @@ class Traffic(contextlib.ExitStack):
 
         places: dict[str, list[str]] = defaultdict(list)
         template = "{broker}/{queue} at offset {offset}|{body}"
+        topic = self._topic_of[group]
         for line in output("tail", topic, "--from", "begin", "--partial", "--format", template).splitlines():
             place, _, body = line.partition("|")
             places[body].append(place)
@@ -145,16 +124,6 @@ class Traffic(contextlib.ExitStack):
             print(f"  {group} lacks `{body}`: {', '.join(places[body]) or 'not found'}")
         print(output("group", "lag", group))
         print(output("group", "explain", group))
-
-    def stop_sending(self) -> None:
-        self._stopping.set()
-        for sender in self._senders:
-            sender.join()
-
-    def check_order(self) -> None:
-        for (group, _), ledger in self._ledgers(self.acknowledged).items():
-            if overtaken := ledger.overtaken():
-                raise AssertionError(f"{group} got messages out of order: {overtaken[:5]}")
 
     def check_log(self) -> None:
         if lost := [send.body for send in self._not_in_log()]:
@@ -172,13 +141,6 @@ class Traffic(contextlib.ExitStack):
             bodies = self.deployment.metaq("tail", topic, "--from", "begin", "--format", "{body}").splitlines()
             lacking += Ledger(sends, 0, 0, [(body, 0) for body in bodies]).missing(*Phase)
         return lacking
-
-    def _ledgers(self, sends: dict[str, list[Send]]) -> dict[tuple[str, str], Ledger]:
-        ledgers = {}
-        for (group, topic), consumers in self._consumers.items():
-            deliveries = [(it["body"], it["came"]) for consumer in consumers for it in list(consumer.told)]
-            ledgers[group, topic] = Ledger(list(sends[topic]), 0, 0, deliveries)
-        return ledgers
 
 
 def key_of(body: str) -> str:

@@ -4,7 +4,7 @@ import contextlib
 import threading
 from pathlib import Path
 
-from production.load import in_background
+from production.traffic import in_background
 
 from ..checks import Json, eventually, expect
 from ..clients import TOPIC

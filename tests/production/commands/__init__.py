@@ -11,7 +11,7 @@ from harness.report import Report
 
 from ..deployment import Plan, hosts_for
 from ..load import JAVA_GRPC, JAVA_REMOTING
-from ..ordered_traffic import Traffic
+from ..ordered_traffic import OrderedTraffic
 from . import host_down, killed, stored
 from .cluster import Cluster
 
@@ -51,7 +51,7 @@ def play(names: list[str], plan: Plan, report: Report, directory: Path) -> None:
 def _play_series(series: Series, plan: Plan, report: Report, directory: Path) -> None:
     with (
         hosts_for(plan, directory) as deployment,
-        Traffic(deployment, [JAVA_REMOTING, JAVA_GRPC], REST_SECONDS) as traffic,
+        OrderedTraffic(deployment, [JAVA_REMOTING, JAVA_GRPC], REST_SECONDS) as traffic,
     ):
         cluster = Cluster(deployment, traffic)
         # A retired replica group cannot be read, so the log is judged after each case.

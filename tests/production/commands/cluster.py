@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ..deployment import Deployment
-from ..ordered_traffic import ORDERED, Traffic
+from ..ordered_traffic import ORDERED, OrderedTraffic
 from ..replica_groups import ReplicaGroups
 from .command import Command
 
@@ -31,7 +31,7 @@ class Finding:
 
 
 class Cluster(ReplicaGroups):
-    def __init__(self, deployment: Deployment, traffic: Traffic) -> None:
+    def __init__(self, deployment: Deployment, traffic: OrderedTraffic) -> None:
         super().__init__(deployment)
         self.traffic = traffic
         self.secret = deployment.ca.with_name("admin.secret")

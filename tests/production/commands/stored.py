@@ -8,8 +8,10 @@ import json
 from collections import defaultdict
 from dataclasses import dataclass
 
+from harness.ledger import missing
+
 from ..deployment import Deployment
-from ..ordered_traffic import ORDERED, Traffic, key_of
+from ..ordered_traffic import ORDERED, OrderedTraffic, key_of
 from .cluster import SETTLE_SECONDS
 
 
@@ -20,7 +22,7 @@ class Place:
 
 
 class Log:
-    def __init__(self, deployment: Deployment, traffic: Traffic) -> None:
+    def __init__(self, deployment: Deployment, traffic: OrderedTraffic) -> None:
         self._deployment = deployment
         self._traffic = traffic
         # By body. It keeps the messages of a replica group that has been retired since.
@@ -29,7 +31,7 @@ class Log:
     def check(self) -> None:
         acknowledged = [send.body for send in list(self._traffic.acknowledged[ORDERED])]
         self._read()
-        if lost := [body for body in acknowledged if body not in self._places]:
+        if lost := missing(acknowledged, self._places):
             raise AssertionError(f"{len(lost)} acknowledged messages are in no log: {lost[:10]}")
 
         by_key: dict[str, list[Place]] = defaultdict(list)

@@ -11,7 +11,7 @@ from harness.report import Report
 from ..deployment import Deployment, Plan, hosts_for
 from ..replica_groups import ReplicaGroups
 from . import pauses
-from .traffic import PARENT, Traffic
+from .traffic import PARENT, LiteTraffic
 
 TARGET, CASE = "production", "lite"
 # The balancer sends all gRPC connections to the master of broker-a. So the clients keep theirs at the first election,
@@ -20,7 +20,7 @@ BROKERS = ["broker-b", "broker-a"]
 
 
 def play(plan: Plan, report: Report, directory: Path) -> None:
-    with hosts_for(replace(plan, groups=len(BROKERS)), directory) as deployment, Traffic(deployment) as traffic:
+    with hosts_for(replace(plan, groups=len(BROKERS)), directory) as deployment, LiteTraffic(deployment) as traffic:
         cluster = Elections(deployment)
         steps: dict[str, list[Callable[[], object]]] = {
             "starts": [deployment.start, cluster.await_spread, traffic.start]

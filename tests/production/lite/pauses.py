@@ -3,10 +3,10 @@
 import itertools
 
 from .. import figures
-from .traffic import Traffic
+from .traffic import LiteTraffic
 
 
-def table(traffic: Traffic, events: dict[str, float], end: float) -> str:
+def table(traffic: LiteTraffic, events: dict[str, float], end: float) -> str:
     """Each event has a column, which covers the time until the next one."""
     spans = list(itertools.pairwise([*events.values(), end]))
     acknowledged = traffic.acknowledged()

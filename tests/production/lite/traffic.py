@@ -1,6 +1,5 @@
 """Both SDKs, with default settings, send to many lite topics and consume them. And the judgement of what they got."""
 
-import contextlib
 import itertools
 import math
 import threading
@@ -9,13 +8,14 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from harness.ledger import Phase, Send
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Message
 
 from ..deployment import LIMIT_SECONDS, Deployment
 from ..figures import clock
-from ..load import CALL_ERRORS, JAVA_GRPC, PYTHON_GRPC, in_background, start_agents, start_client
-from ..matrix.ledger import Ledger, Phase, Send
+from ..load import CALL_ERRORS, JAVA_GRPC, PYTHON_GRPC, start_agents, start_client
+from ..traffic import Owed, Traffic, in_background
 
 PARENT = "Chat"
 NAMES = [f"room-{number}" for number in range(100)]
@@ -42,21 +42,17 @@ class Member:
     names: list[str]
 
 
-class Traffic(contextlib.ExitStack):
+class LiteTraffic(Traffic):
     """Each SDK has a group of two push consumers and one of two simple consumers, which each subscribe to half of the
     names. A wildcard group has a simple consumer of each SDK. So each group is owed all messages."""
 
     def __init__(self, deployment: Deployment) -> None:
-        super().__init__()
-        self.deployment = deployment
+        super().__init__(deployment)
         self.senders: list[Sender] = []
         self.groups: dict[str, list[Member]] = defaultdict(list)
         # The time, the sender's SDK or the consumer's group, and the error.
         self.failures: list[tuple[float, str, str]] = []
-        self._sending: list[threading.Thread] = []
-        self._sends_end = threading.Event()
         self._all_end = threading.Event()
-        self.callback(self._sends_end.set)
         self.callback(self._all_end.set)
 
     def start(self) -> None:
@@ -72,7 +68,7 @@ class Traffic(contextlib.ExitStack):
         for agent in agents:
             self._join(agent, "simple", WORKERS, NAMES)
             self.senders.append(Sender(self._start_client(agent, "producer")))
-        self._sending = [in_background(self._send, sender) for sender in self.senders]
+        self._senders = [in_background(self._send, sender) for sender in self.senders]
 
     def _start_client(self, agent: Agent, kind: str, **arguments: object) -> Client:
         endpoint = self.deployment.grpc_endpoints[0]
@@ -88,7 +84,7 @@ class Traffic(contextlib.ExitStack):
     def _send(self, sender: Sender) -> None:
         sdk = sender.client.agent.name
         for number, name in enumerate(itertools.cycle(NAMES)):
-            if self._sends_end.wait(REST_SECONDS):
+            if self._stopping.wait(REST_SECONDS):
                 return
             body = f"{sdk} {name} {number}"
             try:
@@ -108,11 +104,6 @@ class Traffic(contextlib.ExitStack):
             except CALL_ERRORS as problem:
                 self.failures.append((time.time(), group, str(problem)))
                 self._all_end.wait(REST_SECONDS)
-
-    def stop_sending(self) -> None:
-        self._sends_end.set()
-        for thread in self._sending:
-            thread.join()
 
     def acknowledged(self) -> dict[str, float]:
         return {body: at for sender in self.senders for body, at in dict(sender.acknowledged).items()}
@@ -136,28 +127,13 @@ class Traffic(contextlib.ExitStack):
         wait_until(have_all_names, LIMIT_SECONDS, "each name to take a send of each SDK")
         self.await_consumers()
 
-    def await_consumers(self) -> None:
-        owed = self.acknowledged()
-
-        def lacking() -> dict[str, str]:
-            time.sleep(0.5)
-            missing = {group: self._ledger(group, owed).missing(*Phase) for group in self.groups}
-            return {group: f"{len(sends)}, such as {sends[0].body}" for group, sends in missing.items() if sends}
-
-        with contextlib.suppress(TimeoutError):
-            wait_until(lambda: not lacking(), LIMIT_SECONDS, "the consumers")
-        if groups := lacking():
-            raise AssertionError(f"of {len(owed)} acknowledged messages, groups lack: {groups}")
-
-    def check_order(self) -> None:
-        for group in self.groups:
-            if overtaken := self._ledger(group, self.acknowledged()).overtaken():
-                raise AssertionError(f"{group} got messages out of order: {overtaken[:5]}")
-
-    def _ledger(self, group: str, acknowledged: dict[str, float]) -> Ledger:
+    def _owed(self) -> Owed:
         """An SDK sends one message at a time, so its acknowledgements give the order."""
-        sends = [Send(body, stream_of(body), Phase.EVENT, at, at) for body, at in acknowledged.items()]
-        return Ledger(sends, 0, 0, [(message["body"], message["came"]) for message in self.deliveries(group)])
+        sends = [Send(body, stream_of(body), Phase.EVENT, at, at) for body, at in self.acknowledged().items()]
+        return dict.fromkeys(self.groups, sends)
+
+    def _deliveries(self, group: str) -> list[tuple[str, float]]:
+        return [(message["body"], message["came"]) for message in self.deliveries(group)]
 
     def check_names(self) -> None:
         for group, members in self.groups.items():

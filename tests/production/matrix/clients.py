@@ -6,13 +6,14 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from harness.ledger import Ledger, Phase, Send
 from harness.sdk.agent import Agent, Client
 
 from ..deployment import Deployment
 from ..figures import clock
-from ..load import CALL_ERRORS, in_background, start_agent, start_client
+from ..load import CALL_ERRORS, start_agent, start_client
+from ..traffic import in_background
 from .cells import JAVA, JAVA_REMOTING, ORDERED, PARENT, PLAIN, Cell, Library
-from .ledger import Ledger, Phase, Send
 
 # The protocols map keys to queues differently. The number is even, so each key stays with one of two producers.
 KEYS = [f"key-{number}" for number in range(12)]

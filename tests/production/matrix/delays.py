@@ -2,9 +2,10 @@
 
 import statistics
 
+from harness.ledger import CALM_PHASES, TARGET_SECONDS, Phase
+
 from .. import figures
 from .clients import Clients
-from .ledger import CALM_PHASES, TARGET_SECONDS, Phase
 
 PHASES = [phase for phase in Phase if phase not in (Phase.OLD, Phase.EVENT)]
 

@@ -14,7 +14,7 @@ from harness.sdk.agent import Agent
 
 from .. import figures
 from ..deployment import Deployment, Plan, hosts_for
-from ..load import in_background
+from ..traffic import in_background
 from .cells import CPP, Cell
 from .events import Event
 from .habits import warning_of

@@ -7,8 +7,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from harness.ledger import Habits, Queue
+
 from .cells import BROADCASTING, CPP, JAVA_4_9_4, PUSH, Cell
-from .ledger import Habits, Queue
 
 # From a failure in the C++ client to its line in the log.
 LOG_DELAY = timedelta(milliseconds=50)

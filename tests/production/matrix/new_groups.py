@@ -7,15 +7,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from harness.ledger import LATE_SECONDS, Phase
 from harness.report import Report
 
 from ..deployment import LIMIT_SECONDS, Plan, hosts_for
-from ..load import in_background
 from ..replica_groups import ReplicaGroups
+from ..traffic import in_background
 from . import delays
 from .cells import TOPIC_OPTIONS, Cell
 from .clients import KEYS, Clients
-from .ledger import LATE_SECONDS, Phase
 
 TARGET, CASE = "production", "matrix"
 REPLICA_GROUPS = 3

@@ -12,16 +12,17 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from harness.ledger import Account, Ledger, Miss, Phase, Queue, Send
 from harness.sdk.agent import Agent, Client, Message
 from harness.sdk.scene import side_by_side
 
 from ..deployment import LIMIT_SECONDS, USER
 from ..figures import clock
-from ..load import CALL_ERRORS, START_ATTEMPTS, in_background
+from ..load import CALL_ERRORS, START_ATTEMPTS
+from ..traffic import in_background
 from .cells import ORDERLY, POP, Cell
 from .clients import BATCH_MESSAGES, INVISIBLE_SECONDS, POLL_SECONDS, REST_AFTER_ERROR_SECONDS
 from .habits import History, habits_of
-from .ledger import Account, Ledger, Miss, Phase, Queue, Send
 from .servers import Servers
 
 TOPIC = "Orders"

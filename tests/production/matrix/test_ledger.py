@@ -1,10 +1,11 @@
-"""What the matrix's ledger rejects, and what at-least-once delivery allows."""
+"""What the ledger rejects, and what at-least-once delivery allows."""
 
 import unittest
 from dataclasses import replace
 
+from harness.ledger import Account, Habits, Ledger, Miss, Phase, Queue, Send, missing
+
 from .habits import dropped_send_backs
-from .ledger import Account, Habits, Ledger, Miss, Phase, Queue, Send
 
 STARTED = 2
 SENDS = [
@@ -49,6 +50,9 @@ class Judgement(unittest.TestCase):
 
     def test_a_foreign_message_fails(self) -> None:
         self.assertRaisesRegex(AssertionError, "1 never sent", check, "a1 a2 b1 other")
+
+    def test_without_times_only_the_bodies_count(self) -> None:
+        self.assertEqual(missing(["a", "b", "c"], ["c", "other", "a", "a"]), ["b"])
 
     def test_a_run_without_sends_fails(self) -> None:
         self.assertRaisesRegex(AssertionError, "owed nothing", check, "", since=9)

@@ -11,7 +11,7 @@ from harness.report import Report
 
 from ..deployment import Plan, hosts_for
 from ..load import JAVA_GRPC, JAVA_REMOTING
-from ..ordered_traffic import Traffic
+from ..ordered_traffic import OrderedTraffic
 from ..trial import TARGET
 from . import failover, growing, guide, recovery, security, standby, upgrading
 from .operator import Operator
@@ -72,7 +72,7 @@ def play(runs: Sequence[Run], plan: Plan, old_commit: str, report: Report, direc
 def _hosts(plan: Plan, old_commit: str, directory: Path) -> Iterator[Operator]:
     with (
         hosts_for(plan, directory) as deployment,
-        Traffic(deployment, [JAVA_REMOTING, JAVA_GRPC], REST_SECONDS) as traffic,
+        OrderedTraffic(deployment, [JAVA_REMOTING, JAVA_GRPC], REST_SECONDS) as traffic,
     ):
         yield Operator(deployment, traffic, old_commit)
 

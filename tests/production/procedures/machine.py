@@ -12,9 +12,9 @@ from threading import Event, Lock
 from harness.process import Child
 
 from ..deployment import LIMIT_SECONDS
-from ..load import in_background
 from ..network import Host
 from ..node import STOP_SECONDS
+from ..traffic import in_background
 
 DATA = Path("/var/lib/metaq/node")
 ETC = Path("/etc/metaq")

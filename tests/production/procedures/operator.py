@@ -15,7 +15,7 @@ from ..bucket.servers import Server
 from ..deployment import LIMIT_SECONDS, NODES, SERVICE, Deployment
 from ..long_link import LongLink
 from ..network import Host, address
-from ..ordered_traffic import Traffic
+from ..ordered_traffic import OrderedTraffic
 from .machine import Machine
 from .pages import Step
 
@@ -30,7 +30,7 @@ PROBE, PROBE_ATTEMPTS = "metaq cluster health --probe", 3
 class Operator:
     """The client host is also the operator's own machine."""
 
-    def __init__(self, deployment: Deployment, traffic: Traffic, old_commit: str) -> None:
+    def __init__(self, deployment: Deployment, traffic: OrderedTraffic, old_commit: str) -> None:
         self.deployment = deployment
         self.traffic = traffic
         # The commit that has the last release's `deploy` folder.

@@ -15,7 +15,7 @@ from ..node import Node
 from ..trial import TARGET
 from .audits import Audits
 from .gauges import Gauges
-from .traffic import Traffic
+from .traffic import MixedTraffic
 
 NAME = "soak"
 FAULT_SECONDS = 15
@@ -75,7 +75,7 @@ def elect(deployment: Deployment, seconds: float, stopping: threading.Event) -> 
 
 def play(plan: Plan, extent: Extent, report: Report, directory: Path) -> None:
     plan = replace(plan, settings={**SETTINGS, **plan.settings})
-    with hosts_for(plan, directory) as deployment, Traffic(deployment, extent.foreign_rate) as traffic:
+    with hosts_for(plan, directory) as deployment, MixedTraffic(deployment, extent.foreign_rate) as traffic:
         audits, gauges, stopping = Audits(deployment, extent.audit_rate), Gauges(deployment), threading.Event()
 
         def run() -> None:

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from harness.ledger import missing
 from harness.process import wait_until
 from harness.sdk.agent import Agent, Client, Failed, Message
 
@@ -55,7 +56,7 @@ def kind_of(its_label: str) -> str:
     return its_label.partition("-")[0]
 
 
-class Traffic(contextlib.ExitStack):
+class MixedTraffic(contextlib.ExitStack):
     def __init__(self, deployment: Deployment, rate: float) -> None:
         super().__init__()
         self.deployment = deployment
@@ -163,16 +164,18 @@ class Traffic(contextlib.ExitStack):
             fails = group.style == "push" and kind_of(its_label) in ("once", "refuse")
             (group.failed if fails and is_first else group.got).add(its_label)
 
-    def _lacks(self, group: Group) -> set[str]:
-        return {it for it in self.acknowledged - group.got if group.wants(it) and kind_of(it) not in NEVER_DELIVERED}
+    def _owed(self, group: Group) -> set[str]:
+        return {it for it in self.acknowledged if group.wants(it) and kind_of(it) not in NEVER_DELIVERED}
 
     def check(self) -> None:
         """Once the load has stopped: each group gets what it is owed, and none has got what was taken back."""
         deadline = time.monotonic() + DRAIN_SECONDS
 
         def drain(group: Group) -> None:
+            owed = self._owed(group)
+
             def is_over() -> bool:
-                return not self._lacks(group) or time.monotonic() > deadline
+                return owed <= group.got or time.monotonic() > deadline
 
             while not is_over():
                 self._consume(group, is_over)
@@ -187,7 +190,7 @@ class Traffic(contextlib.ExitStack):
         for group in self.groups:
             unwanted = {it for it in group.got & self.acknowledged if kind_of(it) in NEVER_DELIVERED}
             unwanted |= {it for it in group.got if not group.wants(it)}
-            for verb, labels in (("lacks", self._lacks(group)), ("got", unwanted)):
+            for verb, labels in (("lacks", missing(self._owed(group), group.got)), ("got", unwanted)):
                 findings += [f"{group.name} {verb} {len(labels)}, such as {sorted(labels)[:5]}"] if labels else []
         if findings:
             raise AssertionError("; ".join(findings))

@@ -5,6 +5,7 @@ import threading
 import time
 from contextlib import ExitStack, suppress
 
+from ..ledger import missing
 from ..process import wait_until
 from ..report import Report
 from ..security.scene import expect
@@ -80,7 +81,7 @@ class Load:
             self.stop_receiving.set()
         # Its last receive may still bring a message that was acknowledged.
         self.threads[1].join()
-        expect_equal(sorted(self.sent - {body for body, _ in self.got}), [], "lost")
+        expect_equal(missing(sorted(self.sent), (body for body, _ in self.got)), [], "lost")
         expect_equal(self.repeated, [], "delivered after their acknowledgement")
         copies = self.scene.stored() - len({body for body, _ in self.got})
         twice = len(self.got) - len(set(self.got))

@@ -1,6 +1,6 @@
 """What one consumer is owed, what it got, and the judgement. No I/O."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from enum import Enum
@@ -187,3 +187,9 @@ class Ledger:
             if queue in habits.removed_queues and runs and runs[-1][0] not in self._first:
                 excused.update(runs[-1])
         return lacking if len(lacking - excused) <= habits.dropped_send_backs else lacking & excused
+
+
+def missing(acknowledged: Iterable[str], got: Iterable[str]) -> list[str]:
+    """The acknowledged bodies that a consumer or a log lacks, for a run that records no times."""
+    sends = [Send(body, None, Phase.EVENT, 0, 0) for body in acknowledged]
+    return [send.body for send in Ledger(sends, 0, 0, [(body, 0) for body in got]).missing(*Phase)]
