@@ -24,11 +24,6 @@ pub fn selected_runs() -> PathBuf {
     sources().join("runs.txt")
 }
 
-/// The file with the results of mutation testing: how many mutants of the product each simulated run detects.
-pub fn kills() -> PathBuf {
-    sources().join("kills.txt")
-}
-
 /// The file with the measurements of candidate runs, from which `sim select` chooses the runs of the test suite.
 pub fn measured_runs() -> PathBuf {
     pages().join("measured.json")

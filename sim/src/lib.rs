@@ -69,9 +69,6 @@ mod contract;
 #[cfg(test)]
 mod crash_images;
 #[cfg(test)]
-#[path = "../../tests/forms.rs"]
-mod forms;
-#[cfg(test)]
 mod large_writes;
 #[cfg(test)]
 mod testing;

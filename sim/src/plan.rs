@@ -519,16 +519,25 @@ fn spaced(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::forms::short_or_long;
     use crate::scenarios;
 
     #[test]
     fn every_plan_survives_its_text_form() {
+        check_text_forms(0..5, 0..1);
+    }
+
+    #[test]
+    #[ignore = "long tier"]
+    fn further_plans_survive_their_text_form() {
+        check_text_forms(5..20, 1..2);
+    }
+
+    fn check_text_forms(swarm_seeds: std::ops::Range<u64>, other_seeds: std::ops::Range<u64>) {
         for scenario in scenarios::ALL {
             // Swarm scenarios draw every kind of fault, so they get more seeds. The plans of another scenario differ
             // only in numbers.
             let is_swarm = scenario.name.starts_with("swarm") || ["everything", "production"].contains(&scenario.name);
-            for seed in 0..if is_swarm { short_or_long(5, 20) } else { short_or_long(1, 2) } {
+            for seed in if is_swarm { swarm_seeds.clone() } else { other_seeds.clone() } {
                 let plan = scenario.plan(seed);
                 let text = plan.text();
                 assert_eq!(Plan::parse(&text).expect(&text), plan);

@@ -97,8 +97,7 @@ pub struct Subject {
     pub name: &'static str,
     /// The subject's heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `.ci/full` runs, which is also its weight in a timed sweep.
-    /// `runs.txt` lists the seeds of the ordinary tests.
+    /// Each scenario with its weight in a timed sweep, as a number of seeds. `runs.txt` lists the seeds of the tests.
     pub scenarios: &'static [(Scenario, u64)],
 }
 

@@ -1,15 +1,12 @@
 //! Each scenario, and each plan that is kept in `plans/`, as a test of its own name.
 //!
-//! `runs.txt` lists the seeds and plans. Those of its long tier show as ignored. `--include-ignored` or `METAQ_TEST_LONG=1`
+//! `runs.txt` lists the seeds and plans. Those of its long tier show as ignored. `--include-ignored`
 //! runs them, and so does a filter that is a test's whole name, if the quick tier lacks that test.
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
-//! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
+//! planted bug on, to see what a failure looks like.
 //!
 //! After all of them, `every_mark_is_reached` judges what they have reached together. So it does not run with a filter.
-
-#[path = "../../tests/forms.rs"]
-mod forms;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -23,7 +20,7 @@ use metaq::env::Canary;
 use sim::children::{ChildRun, child, child_of_plan};
 use sim::files;
 use sim::report::failure;
-use sim::scenarios::{self, SUBJECTS, Scenario};
+use sim::scenarios::{self, Scenario};
 use sim::selection::{List, Reach, SEEDS_FOR_A_MARK, Tier};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
@@ -63,22 +60,19 @@ fn trials(arguments: &Arguments) -> anyhow::Result<(Vec<Trial>, Option<Tier>)> {
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
     })?;
-    let is_full = variable("METAQ_SIM_FULL", |_| Ok(()))?.is_some();
-    let is_long = is_full || arguments.include_ignored || forms::short_or_long(false, true);
-    let tier = if is_long { Tier::Long } else { Tier::Quick };
+    let tier = if arguments.include_ignored { Tier::Long } else { Tier::Quick };
     let list = List::read()?;
 
     let mut trials = Vec::new();
-    for (scenario, count) in SUBJECTS.iter().flat_map(|subject| subject.scenarios) {
+    for scenario in scenarios::ALL {
         let listed = list.seeds(scenario.name, tier);
         let mut left_out = list.seeds(scenario.name, Tier::Long);
         let seeds = match chosen.clone() {
             Some(chosen) => chosen.collect(),
-            None if is_full => (0..*count).collect(),
             None if listed.is_empty() && filter == Some(scenario.name) => left_out.clone(),
             None => listed,
         };
-        left_out.retain(|seed| chosen.is_none() && !is_full && !seeds.contains(seed));
+        left_out.retain(|seed| chosen.is_none() && !seeds.contains(seed));
         let canaries = BTreeSet::from_iter(canary);
         let mut name = scenario.name.to_owned();
         if !seeds.is_empty() {

@@ -10,7 +10,6 @@ use metaq::proto::message::{Edit, NewRecord, batch, encode_record, fuzzing as me
 use metaq::proto::{PhysicalOffset, QueueOffset, body::fuzzing as bodies};
 use proptest::prelude::*;
 
-use crate::forms::short_or_long;
 use crate::vectors::{corpus, frame_body, store, wire};
 
 #[test]
@@ -23,13 +22,13 @@ fn the_corpus() {
     corpus("body").iter().for_each(|bytes| bodies::bodies(bytes));
 }
 
-/// Calls `check` with every beginning of `bytes` and with every byte changed in four ways, or in the short form in one.
+/// Calls `check` with every beginning of `bytes` and with every byte changed in four ways.
 fn damage(bytes: &[u8], check: fn(&[u8])) {
     (0..=bytes.len()).for_each(|end| check(&bytes[..end]));
     let mut bytes = bytes.to_vec();
     for at in 0..bytes.len() {
         let whole = bytes[at];
-        for damaged in [0, 0x7F, 0xFF, whole ^ 0x80].into_iter().cycle().skip(at % 4).take(short_or_long(1, 4)) {
+        for damaged in [0, 0x7F, 0xFF, whole ^ 0x80] {
             bytes[at] = damaged;
             check(&bytes);
         }

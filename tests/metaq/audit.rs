@@ -3,6 +3,4 @@
 mod command;
 mod outcomes;
 mod processes;
-#[path = "../real/mod.rs"]
-mod real;
 mod recording;

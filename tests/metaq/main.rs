@@ -9,8 +9,6 @@ mod admin;
 mod any_bytes;
 #[cfg(feature = "tokio")]
 mod audit;
-#[cfg(feature = "tokio")]
-mod basic;
 mod bodies;
 #[cfg(feature = "tokio")]
 mod cli;
@@ -23,8 +21,6 @@ mod config_files;
 mod disk_space;
 #[cfg(feature = "tokio")]
 mod failover;
-#[path = "../forms.rs"]
-mod forms;
 #[cfg(feature = "tokio")]
 mod grpc;
 mod ha_frames;

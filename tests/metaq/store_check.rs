@@ -9,7 +9,6 @@ use metaq::store::check::{CheckOptions, CheckReport, Severity, check_store};
 use metaq::store::index::IndexGeometry;
 use proptest::prelude::*;
 
-use crate::forms::short_or_long;
 use crate::mem_disk::{MemDisk, long_queue, read_real, vectors};
 
 const SEGMENT: u64 = 4096;
@@ -133,8 +132,18 @@ fn records() -> Vec<(u64, Vec<u8>)> {
 /// protects the rest, like times and hosts, by nothing.)
 #[test]
 fn every_damaged_byte_of_a_protected_field_is_found() {
+    damage_protected_fields(|record| record.is_multiple_of(7));
+}
+
+#[test]
+#[ignore = "long tier"]
+fn every_damaged_byte_of_a_protected_field_is_found_in_the_other_records() {
+    damage_protected_fields(|record| !record.is_multiple_of(7));
+}
+
+fn damage_protected_fields(is_chosen: fn(usize) -> bool) {
     let disk = mini_store();
-    for (base, bytes) in records().into_iter().step_by(short_or_long(7, 1)) {
+    for (_, (base, bytes)) in records().into_iter().enumerate().filter(|(record, _)| is_chosen(*record)) {
         let Ok(Parsed::Record(view)) = message::parse(&bytes, BodyCrc::Verify) else { panic!() };
         if matches!(view.sys_flag() & 0xC, 0x4 | 0xC) {
             continue; // in no queue
@@ -172,10 +181,24 @@ fn every_damaged_byte_of_a_queue_entry_is_found() {
 
 #[test]
 fn every_damaged_byte_of_the_index_is_found() {
+    damage_index((0..index_entry(0)).chain(index_entry(1)..index_entry(6)));
+}
+
+#[test]
+#[ignore = "long tier"]
+fn every_damaged_byte_of_the_further_index_entries_is_found() {
+    damage_index(index_entry(6)..index_entry(49));
+}
+
+/// An entry's position in the index file, behind the header and 16 slots. Entry 0 is unused.
+fn index_entry(number: u64) -> u64 {
+    40 + 16 * 4 + number * 20
+}
+
+fn damage_index(positions: impl Iterator<Item = u64>) {
     let disk = mini_store();
     let path = root().join("index/20231114221320000");
-    let used = 40 + 16 * 4 + 20..40 + 16 * 4 + short_or_long(6, 49) * 20;
-    for at in (0..40 + 16 * 4).chain(used).filter(|at| !(40 + 64 + 20 + 12..40 + 64 + 20 + 16).contains(at)) {
+    for at in positions.filter(|at| !(index_entry(1) + 12..index_entry(1) + 16).contains(at)) {
         let report = check_damaged(&disk, &path, at, 0x02);
         assert!(!report.is_sound(), "byte {at} was not noticed");
         assert_eq!(report.findings[0].file, path);

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import sys
 
-from . import choose, marks, mutants, reasons, score
+from . import marks, mutants, reasons, score
 from .hunt import Options
 from .mutants import Mutant
 from .results import RESULTS
@@ -40,11 +40,6 @@ def _parser() -> argparse.ArgumentParser:
     scoring.add_argument("--alone", action="store_true", help="one mutant in each run: slow, but none hides another")
     scoring.add_argument("--anew", action="store_true", help="forget the results of earlier commands")
     scoring.add_argument("--strict", action="store_true", help="fail if a survivor is not in survivors.txt")
-
-    choosing = commands.add_parser("choose", help="choose README's tests by their kills")
-    choosing.add_argument("what", choices=("runs", "tests"), help="the simulator's runs, or the slow tests over TCP")
-    choosing.add_argument("--sample", type=_positive, default=2000, metavar="N", help="mutants (default: 2000)")
-    choosing.add_argument("--seed", type=int, default=2, help="of the sample (default: 2)")
     return parser
 
 
@@ -81,12 +76,6 @@ def _score(args: argparse.Namespace) -> None:
         sys.exit(f"error: survivors that survivors.txt lacks: {open_survivors}; its stale lines: {len(stale)}")
 
 
-def _choose(args: argparse.Namespace) -> None:
-    every = mutants.find()
-    command = choose.runs if args.what == "runs" else choose.tests
-    command(every, mutants.sample(every, args.sample, args.seed), Options(args.jobs, alone=False))
-
-
 def _interrupt(*_: object) -> None:
     INTERRUPTED.set()
     raise KeyboardInterrupt
@@ -103,8 +92,6 @@ def main() -> None:
             marks.find(args.mark, args.only, args.jobs)
         case "score":
             _score(args)
-        case "choose":
-            _choose(args)
 
 
 try:

@@ -50,8 +50,8 @@ class Test:
     stdin: str = ""
 
     def build(self) -> str:
-        """Changes when the test is built again, or the long forms are switched."""
-        return f"{os.stat(self.command[0]).st_mtime_ns} {os.environ.get('METAQ_TEST_LONG', '')}"
+        """Changes when the test is built again."""
+        return str(os.stat(self.command[0]).st_mtime_ns)
 
     def run(self, variables: dict[str, str], limits: Limits) -> Outcome:
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:

@@ -8,7 +8,7 @@ from .planting import COPY
 from .runs import JSON, Test, built_tests, listed, output_of
 
 # These read the sources or the manual, and not what the product does.
-NOT_SCORED = re.compile(r"lib:cli::reference::|metaq:(tidy|basic)::")
+NOT_SCORED = re.compile(r"lib:cli::reference::|metaq:tidy::")
 # The simulator's other tests judge the simulator.
 STORE_ON_SIMULATED_DISKS = ("sim:crash_images::", "sim:large_writes::")
 RUN = "run:"
@@ -52,7 +52,7 @@ def _on_simulated_disks() -> list[Test]:
 
 # Each builds what it needs. Those with `all-` include the long tier.
 SUITES: dict[str, Callable[[], list[Test]]] = {
-    "unit": lambda: _tests(("lib:",), "--lib"),
+    "unit": lambda: _quick(_tests(("lib:",), "--lib")),
     "sim": lambda: _runs("quick") + _quick(_on_simulated_disks()),
     "tcp": lambda: _quick(_over_tcp()),
     "all-sim": lambda: _runs("quick", "long") + _on_simulated_disks(),

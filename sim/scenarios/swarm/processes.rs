@@ -1,4 +1,4 @@
-//! What can also be done to real processes and their sockets. `tests/real` plays the same plans with them.
+//! What can also be done to real processes and their sockets.
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 

@@ -5,11 +5,12 @@ use std::fmt;
 use anyhow::{Context, bail};
 use serde::{Deserialize, Serialize};
 
-use super::rows;
 use crate::files;
 
 /// The word in the seed column of `runs.txt` that marks a checked-in plan.
 const PLAN: &str = "plan";
+/// The reason in `runs.txt` of a run that stays when the list is written anew.
+pub(super) const FIXED: &str = "fixed";
 
 /// One simulated run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -21,7 +22,7 @@ pub enum Run {
 }
 
 impl Run {
-    pub(super) fn parse(name: &str, seed: &str) -> anyhow::Result<Run> {
+    fn parse(name: &str, seed: &str) -> anyhow::Result<Run> {
         Ok(match seed {
             PLAN => Run::Plan(name.to_owned()),
             _ => Run::Seed(name.to_owned(), seed.parse().with_context(|| format!("the seed {seed:?}"))?),
@@ -40,7 +41,7 @@ impl Run {
 pub enum Tier {
     /// The runs of a plain `cargo test`.
     Quick,
-    /// The runs of `cargo test` with `METAQ_TEST_LONG=1`, which executes the quick runs too.
+    /// The runs of `cargo test -- --include-ignored`, which executes the quick runs too.
     Long,
 }
 
@@ -67,7 +68,15 @@ impl List {
     }
 
     fn parse(text: &str) -> anyhow::Result<List> {
-        rows(text, Entry::parse).map(List)
+        let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
+        let rows = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+        let entries = rows.map(|(line, number)| Entry::parse(line).with_context(|| format!("line {number}")));
+        entries.collect::<anyhow::Result<_>>().map(List)
+    }
+
+    /// The runs that a new selection keeps in their tiers: the quick ones, and the long ones that are listed as fixed.
+    pub(super) fn fixed(&self) -> impl Iterator<Item = &Entry> {
+        self.0.iter().filter(|entry| entry.tier == Tier::Quick || entry.reason == FIXED)
     }
 
     /// The seeds with which a test tier runs a scenario.

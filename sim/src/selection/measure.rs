@@ -7,8 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
-use super::select::seeds_min;
-use super::{Kills, Reach, Run, SEEDS_FOR_A_MARK, Tier};
+use super::{List, Reach, Run, SEEDS_FOR_A_MARK, Tier};
 use crate::canaries::Hunt;
 use crate::children::{ChildRun, child, child_of_plan, in_parallel};
 use crate::files;
@@ -16,7 +15,7 @@ use crate::scenarios::{self, SUBJECTS, Scenario};
 
 /// Each scenario is measured with at least 1/`LISTED_SHARE` of the number of seeds that [`SUBJECTS`] gives it.
 const LISTED_SHARE: u64 = 16;
-/// A scenario is measured with further seeds until its runs have taken this much CPU time, and enough of them have
+/// A scenario is measured with further seeds until its runs have taken this much CPU time, and one of them has
 /// reached its coverage mark.
 const SCENARIO_CPU_MS: u64 = 600;
 /// Once a scenario has been measured with this many seeds, no more are added to use up [`SCENARIO_CPU_MS`] or to reach
@@ -69,12 +68,12 @@ pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec
     Ok(all)
 }
 
-/// Measures the seeds that `kills` lists and `measured` lacks. Scenarios that no longer exist are skipped.
+/// Measures the fixed seeds of `list` that `measured` lacks. Scenarios that no longer exist are skipped.
 ///
 /// # Errors
 /// If a run fails.
-pub fn measure_for_kills(binary: &Path, kills: &Kills, measured: &mut Vec<Measured>) -> anyhow::Result<()> {
-    for run in kills.0.keys() {
+pub fn measure_fixed(binary: &Path, list: &List, measured: &mut Vec<Measured>) -> anyhow::Result<()> {
+    for run in list.fixed().map(|entry| &entry.run) {
         let Run::Seed(scenario, seed) = run else { continue };
         if scenarios::find(scenario).is_some() && !measured.iter().any(|it| it.run == *run) {
             let made = child(binary, scenario, *seed, &BTreeSet::new());
@@ -112,8 +111,8 @@ fn measure_scenario(binary: &Path, scenario: &Scenario, listed: u64, hunts: &[Hu
     };
     let is_enough = |runs: &[Measured]| {
         let cpu_ms: u64 = runs.iter().map(|run| run.cpu_ms).sum();
-        let on_target = runs.iter().filter(|run| run.marks.contains(scenario.mark)).count();
-        cpu_ms >= SCENARIO_CPU_MS && on_target >= seeds_min(scenario.name).max(1)
+        let is_on_target = runs.iter().any(|run| run.marks.contains(scenario.mark));
+        cpu_ms >= SCENARIO_CPU_MS && is_on_target
     };
     let mut runs = Vec::new();
     let mut next = 0;

@@ -120,7 +120,7 @@ impl fmt::Display for Reach {
 mod tests {
     use super::*;
     use crate::marks::ALL;
-    use crate::selection::{Kills, select};
+    use crate::selection::select;
 
     fn three_lines() -> Reach {
         Reach::parse(&format!("{} | quick | ping\n{} | long | calm\n{} | test | lib:a::b", ALL[0], ALL[1], ALL[2]))
@@ -144,7 +144,7 @@ mod tests {
         };
         let measured = [run("calm", 0), run("calm", 1), run("ping", 0)];
         let mut reach = three_lines();
-        assert_eq!(reach.update(&select(&measured, &Kills::default()), &measured)[..2], [ALL[1], ALL[3]]);
+        assert_eq!(reach.update(&select(&measured, &List::default()), &measured)[..2], [ALL[1], ALL[3]]);
         assert_eq!([0, 1, 2].map(|index| reach.scenario(ALL[index])), [Some("calm"), Some("calm"), None]);
     }
 

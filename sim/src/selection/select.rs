@@ -1,56 +1,27 @@
-//! Picks the runs of each test tier among the measured ones.
-//!
-//! Budgets of CPU time are multiples of a *unit*: the median cost of a scenario's first seed. This makes them
-//! independent of the machine.
+//! Picks the runs of the long test tier among the measured ones.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::list::Entry;
-use super::{Kills, List, Measured, Run, Tier};
-use crate::scenarios::{self, SUBJECTS};
+use super::list::{Entry, FIXED};
+use super::{List, Measured, Run, Tier};
+use crate::scenarios;
 
-/// The CPU budget up to which the quick tier adds runs that kill mutants, in multiples of a median run's cost.
-const QUICK_BUDGET: u64 = 120;
-/// The CPU budget up to which the long tier adds further seeds, in multiples of a median run's cost. It includes the
-/// quick runs.
-const LONG_BUDGET: u64 = 1_250;
-/// How many runs the quick test tier gives each of the main scenarios, which are those that the README names.
-const SEVERAL: usize = 3;
+/// The CPU budget up to which further seeds are added, with all other runs. It is a multiple of the median cost of a
+/// scenario's first seed, and so independent of the machine.
+const BUDGET: u64 = 1_250;
 
-/// The minimum number of quick runs of a scenario, whatever they cost.
-pub(super) fn seeds_min(scenario: &str) -> usize {
-    let is_first = SUBJECTS[0].scenarios.iter().any(|(first, _)| first.name == scenario);
-    match scenario {
-        "accounting" | "generated" | "production" => SEVERAL,
-        // Mutation testing does not change the CLI commands, which this scenario tests. So it kills no mutants, and
-        // would never be selected otherwise.
-        "interrupted" => 1,
-        // Without this, the quick tier would have no run of the subject `swarm/`.
-        "swizzle" => 1,
-        _ if is_first => SEVERAL,
-        _ => 0,
-    }
-}
-
-/// Selects the tests' runs. The quick tier gets the README's scenarios, and the runs that kill the most mutants for
-/// their cost. The long tier adds a run for each planted bug, scenario and coverage mark, every checked-in plan, every
-/// run that kills a mutant, and further seeds of cheap scenarios.
-pub fn select(measured: &[Measured], kills: &Kills) -> List {
-    let unit_ms = unit_ms(measured);
+/// Selects the tests' runs. The fixed runs of `former` keep their tiers. The long tier adds a run for each planted bug,
+/// scenario and coverage mark, every checked-in plan, and further seeds of cheap scenarios.
+pub fn select(measured: &[Measured], former: &List) -> List {
     let all = Vec::from_iter(measured);
-
-    let mut selection = Selection::new();
-    selection.add_readme_scenarios(&all);
-    selection.add_killers(&all, kills, QUICK_BUDGET * unit_ms);
-
-    selection.tier = Tier::Long;
+    let mut selection = Selection::default();
+    selection.keep_fixed(&all, former);
     selection.cover_planted_bugs(&all);
     selection.add_kept_plans(&all);
-    selection.add_killers(&all, kills, u64::MAX);
     selection.cover_scenarios(&all);
     selection.cover_marks(&all);
-    selection.add_further_seeds(&all, LONG_BUDGET * unit_ms);
+    selection.add_further_seeds(&all, BUDGET * unit_ms(measured));
     List(selection.entries.into_values().collect())
 }
 
@@ -70,9 +41,8 @@ impl Measured {
 }
 
 /// The runs selected so far, and the planted bugs and marks that they cover.
+#[derive(Default)]
 struct Selection<'a> {
-    /// The tier to which further runs are added.
-    tier: Tier,
     entries: BTreeMap<&'a Run, Entry>,
     cpu_ms: u64,
     found: BTreeSet<&'a String>,
@@ -82,37 +52,18 @@ struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    fn new() -> Selection<'a> {
-        Selection {
-            tier: Tier::Quick,
-            entries: BTreeMap::new(),
-            cpu_ms: 0,
-            found: BTreeSet::new(),
-            reached: BTreeSet::new(),
-            costs: BTreeMap::new(),
-        }
-    }
-
-    fn cover_planted_bugs(&mut self, candidates: &[&'a Measured]) {
-        while let Some(best) = self.best(candidates, u64::MAX, |it| missing(&it.finds, &self.found).count()) {
-            let names = Vec::from_iter(best.finds.iter().map(String::as_str));
-            self.add(best, &format!("finds {}", names.join(", ")));
-        }
-    }
-
-    fn add_readme_scenarios(&mut self, candidates: &[&'a Measured]) {
-        let mut candidates = candidates.to_vec();
-        candidates.sort_by_key(|it| it.cpu_ms);
-        for candidate in candidates {
-            if candidate.on_target().is_some_and(|name| self.costs_of(name).len() < seeds_min(name)) {
-                self.add(candidate, "its scenario");
+    fn keep_fixed(&mut self, candidates: &[&'a Measured], former: &List) {
+        for entry in former.fixed() {
+            if let Some(measured) = candidates.iter().find(|it| it.run == entry.run) {
+                self.add_to(entry.tier, measured, FIXED);
             }
         }
     }
 
-    fn add_killers(&mut self, candidates: &[&'a Measured], kills: &Kills, budget_ms: u64) {
-        while let Some(best) = self.best(candidates, budget_ms, |it| kills.of(&it.run)) {
-            self.add(best, &format!("kills {}", kills.of(&best.run)));
+    fn cover_planted_bugs(&mut self, candidates: &[&'a Measured]) {
+        while let Some(best) = best(candidates, |it| missing(&it.finds, &self.found).count()) {
+            let names = Vec::from_iter(best.finds.iter().map(String::as_str));
+            self.add(best, &format!("finds {}", names.join(", ")));
         }
     }
 
@@ -127,7 +78,7 @@ impl<'a> Selection<'a> {
     }
 
     fn cover_marks(&mut self, candidates: &[&'a Measured]) {
-        while let Some(best) = self.best(candidates, u64::MAX, |it| missing(&it.marks, &self.reached).count()) {
+        while let Some(best) = best(candidates, |it| missing(&it.marks, &self.reached).count()) {
             let marks = Vec::from_iter(missing(&best.marks, &self.reached));
             let reason = match marks.len() - 1 {
                 0 => format!("reaches \"{}\"", marks[0]),
@@ -155,18 +106,6 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// The candidate with the greatest `gain` per CPU time, among those that fit the budget and have any gain.
-    fn best(
-        &self,
-        candidates: &[&'a Measured],
-        budget_ms: u64,
-        gain: impl Fn(&Measured) -> usize,
-    ) -> Option<&'a Measured> {
-        let gains = candidates.iter().filter(|it| self.fits(it, budget_ms)).map(|it| (gain(it) as u64, *it));
-        let best = gains.filter(|(gain, _)| *gain > 0).min_by_key(|(gain, it)| (it.cpu_ms / gain, Reverse(*gain)));
-        best.map(|(_, candidate)| candidate)
-    }
-
     fn fits(&self, candidate: &Measured, budget_ms: u64) -> bool {
         !self.entries.contains_key(&candidate.run) && self.cpu_ms + candidate.cpu_ms <= budget_ms
     }
@@ -175,14 +114,17 @@ impl<'a> Selection<'a> {
         self.costs.get(scenario).map_or(&[], Vec::as_slice)
     }
 
-    /// Adds a run. A run that is already selected keeps its tier and reason.
     fn add(&mut self, measured: &'a Measured, reason: &str) {
+        self.add_to(Tier::Long, measured, reason);
+    }
+
+    /// Adds a run. A run that is already selected keeps its tier and reason.
+    fn add_to(&mut self, tier: Tier, measured: &'a Measured, reason: &str) {
         let Measured { run, cpu_ms, marks, finds } = measured;
         if self.entries.contains_key(run) {
             return;
         }
-        self.entries
-            .insert(run, Entry { run: run.clone(), tier: self.tier, cpu_ms: *cpu_ms, reason: reason.to_owned() });
+        self.entries.insert(run, Entry { run: run.clone(), tier, cpu_ms: *cpu_ms, reason: reason.to_owned() });
         self.cpu_ms += cpu_ms;
         self.found.extend(finds);
         self.reached.extend(marks);
@@ -192,6 +134,13 @@ impl<'a> Selection<'a> {
     }
 }
 
+/// The candidate with the greatest `gain` per CPU time, among those that have any gain.
+fn best<'a>(candidates: &[&'a Measured], gain: impl Fn(&Measured) -> usize) -> Option<&'a Measured> {
+    let gains = candidates.iter().map(|it| (gain(it) as u64, *it));
+    let best = gains.filter(|(gain, _)| *gain > 0).min_by_key(|(gain, it)| (it.cpu_ms / gain, Reverse(*gain)));
+    best.map(|(_, candidate)| candidate)
+}
+
 fn missing<'a>(names: &'a BTreeSet<String>, covered: &'a BTreeSet<&String>) -> impl Iterator<Item = &'a String> {
     names.iter().filter(|name| !covered.contains(name))
 }
@@ -199,9 +148,12 @@ fn missing<'a>(names: &'a BTreeSet<String>, covered: &'a BTreeSet<&String>) -> i
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scenarios::SUBJECTS;
 
     const UNIT: u64 = 100;
-    const DEAR: u64 = UNIT * LONG_BUDGET;
+    const DEAR: u64 = UNIT * BUDGET;
+    /// The time limit of a quick run in the optimized build.
+    const QUICK_MS_MAX: u64 = 500;
 
     fn seed(scenario: &str, seed: u64, cpu_ms: u64) -> Measured {
         let marks = [scenarios::find(scenario).unwrap().mark.to_owned()].into();
@@ -221,8 +173,8 @@ mod tests {
         run
     }
 
-    fn kills(rows: &[(&Measured, usize)]) -> Kills {
-        Kills(rows.iter().map(|(measured, kills)| (measured.run.clone(), *kills)).collect())
+    fn fixed(measured: &Measured, tier: Tier) -> Entry {
+        Entry { run: measured.run.clone(), tier, cpu_ms: 1, reason: FIXED.to_owned() }
     }
 
     #[test]
@@ -236,7 +188,7 @@ mod tests {
             seed("calm", 1, DEAR),
             plan("kept"),
         ];
-        let list = select(&measured, &kills(&[(&measured[0], 1), (&measured[4], 9)]));
+        let list = select(&measured, &List(vec![fixed(&measured[0], Tier::Quick), fixed(&measured[4], Tier::Long)]));
         assert_eq!(list.seeds("ping", Tier::Quick), [0]);
         assert_eq!(list.seeds("ping", Tier::Long), [0, 1, 4, 999]);
         assert_eq!([Tier::Quick, Tier::Long].map(|tier| list.seeds("calm", tier)), [vec![], vec![1]]);
@@ -244,27 +196,22 @@ mod tests {
     }
 
     #[test]
-    fn the_quick_budget_goes_to_the_most_kills_for_their_cost() {
-        let half = UNIT * QUICK_BUDGET / 2;
-        let measured =
-            [seed("ping", 0, UNIT), seed("ping", 1, half), seed("ping", 2, half), seed("ping", 3, UNIT), plan("kept")];
-        let list =
-            select(&measured, &kills(&[(&measured[1], 5), (&measured[2], 6), (&measured[3], 1), (&measured[4], 1)]));
-        assert_eq!(list.seeds("ping", Tier::Quick), [2, 3]);
-        assert!(list.has_plan("kept", Tier::Quick));
+    fn the_quick_tier_has_every_subject_and_several_seeds_of_the_main_scenarios() {
+        let list = List::read().unwrap();
+        let quick_seeds = |scenario: &str| list.seeds(scenario, Tier::Quick).len();
+        for subject in SUBJECTS {
+            assert!(subject.scenarios.iter().any(|(scenario, _)| quick_seeds(scenario.name) > 0), "{}", subject.name);
+        }
+        let first = SUBJECTS[0].scenarios.iter().map(|(scenario, _)| scenario.name);
+        for scenario in first.chain(["accounting", "generated", "production"]) {
+            assert!(quick_seeds(scenario) >= 3, "{scenario}");
+        }
     }
 
     #[test]
-    fn the_kept_list_runs_every_subject_and_several_seeds_of_readmes_scenarios() {
-        let list = List::read().unwrap();
-        for subject in SUBJECTS {
-            let mut runs = 0;
-            for (scenario, _) in subject.scenarios {
-                let seeds = list.seeds(scenario.name, Tier::Quick);
-                assert!(seeds.len() >= seeds_min(scenario.name), "{}: {seeds:?}", scenario.name);
-                runs += seeds.len();
-            }
-            assert!(runs > 0, "{}", subject.name);
+    fn no_quick_run_exceeds_the_time_limit() {
+        for entry in List::read().unwrap().0 {
+            assert!(entry.tier == Tier::Long || entry.cpu_ms <= QUICK_MS_MAX, "{entry:?}");
         }
     }
 }

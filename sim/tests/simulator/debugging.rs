@@ -10,8 +10,6 @@ use sim::plan::{Client, Plan};
 use sim::scenarios;
 use sim::triggers::{Moment, Trigger};
 
-use crate::forms::short_or_long;
-
 /// One message, then a power cut, with a planted bug that skips the fsync of the commit log's directory.
 const LOST: &str = "plans/broker_power_cut-2.json";
 
@@ -151,6 +149,7 @@ fn an_interrupted_sweep_prints_its_summary() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn why_and_shrink_handle_a_fault_with_a_trigger() {
     let mut plan = lost_plan();
     let trigger = |event, nth| Some(Trigger { event, on: None, nth, delay_us: 500, within_us: 1_000_000 });
@@ -163,7 +162,7 @@ fn why_and_shrink_handle_a_fault_with_a_trigger() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = written(&plan, directory.path());
 
-    let answer = sim(&["why", &path, "--branches", short_or_long("1", "2")]);
+    let answer = sim(&["why", &path, "--branches", "2"]);
     assert_in_order(&answer, &["it could not:", "broker-0 loses power", "LOST file commitlog/000…0 #40048"]);
     assert!(!answer.contains("the scenario's code"), "{answer}");
 

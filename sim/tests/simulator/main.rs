@@ -1,6 +1,4 @@
 //! The tests of the simulator itself, in one binary. `../scenarios.rs` runs the scenarios and kept plans.
 
 mod debugging;
-#[path = "../../../tests/forms.rs"]
-mod forms;
 mod promises;

@@ -1,6 +1,7 @@
 //! What the simulator itself promises, each run in a process of its own.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
@@ -14,19 +15,17 @@ use sim::scenarios;
 use sim::shrink::{Effort, shrink};
 use sim::workload::generated::{UNDRAWN, served};
 
-use crate::forms::short_or_long;
-
 const JOBS: usize = 2;
 
 fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_sim"))
 }
 
-/// Runs a scenario with the seeds `0..count`; the runs in order of their seeds.
-fn runs(scenario: &str, count: u64) -> Vec<ChildRun> {
+/// Runs a scenario with these seeds; the runs in order of their seeds.
+fn runs(scenario: &str, seeds: &Range<u64>) -> Vec<ChildRun> {
     let runs = Mutex::new(Vec::new());
-    in_parallel(JOBS, count as usize, &|seed| {
-        let run = child(binary(), scenario, seed as u64, &BTreeSet::new());
+    in_parallel(JOBS, (seeds.end - seeds.start) as usize, &|index| {
+        let run = child(binary(), scenario, seeds.start + index as u64, &BTreeSet::new());
         runs.lock().expect("no report panics").push(run);
         true
     });
@@ -42,9 +41,17 @@ fn assert_passed(runs: &[ChildRun]) {
 
 #[test]
 fn every_seed_replays() {
-    let counts = short_or_long([3, 3, 1, 1], [10, 10, 3, 1]);
-    for (scenario, seeds) in ["ping", "store_power_cut", "broker_power_cut", "failover_leader"].into_iter().zip(counts)
-    {
+    replay(&[("ping", 0..3), ("store_power_cut", 0..3), ("broker_power_cut", 0..1), ("failover_leader", 0..1)]);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn further_seeds_replay() {
+    replay(&[("ping", 3..10), ("store_power_cut", 3..10), ("broker_power_cut", 1..3)]);
+}
+
+fn replay(scenarios: &[(&str, Range<u64>)]) {
+    for (scenario, seeds) in scenarios {
         let first = runs(scenario, seeds);
         let second = runs(scenario, seeds);
         assert_passed(&first);
@@ -56,8 +63,8 @@ fn every_seed_replays() {
     }
 }
 
-/// One run cannot have what all rows need, so the short form asks only for half of them.
 #[test]
+#[ignore = "long tier"]
 fn every_request_and_command_is_drawn_or_listed_with_a_reason() {
     const SEEDS_MAX: u64 = 24;
     let listed = Vec::from_iter(UNDRAWN.iter().flat_map(|(_, names)| names.split(", ")));
@@ -67,12 +74,11 @@ fn every_request_and_command_is_drawn_or_listed_with_a_reason() {
     assert!(outdated.is_empty(), "UNDRAWN lists what is not served: {outdated:?}");
 
     open.retain(|name| !listed.iter().any(|entry| fits(entry, name)));
-    let open_max = short_or_long(open.len() / 2, 0);
     for seed in 0..SEEDS_MAX {
         let run = child(binary(), "every_row", seed, &BTreeSet::new());
         assert!(run.passed, "{run:?}");
         open.retain(|name| !run.report.marks.contains_key(name));
-        if open.len() <= open_max {
+        if open.is_empty() {
             return;
         }
     }
@@ -86,13 +92,20 @@ fn an_unknown_scenario_is_refused() {
     assert!(scenarios::find("no such story").is_none());
 }
 
-/// The store's three gravest and those that prove the simulator itself. `.ci/full` hunts all: `cargo run -p sim -- canaries --quick`.
+/// One of the store's gravest, and those that prove the simulator itself. `.ci/full` hunts all: `cargo run -p sim -- canaries --quick`.
 #[test]
 fn planted_bugs_are_found() {
-    for name in ["AcknowledgeBeforeSync", "NoDirectorySync", "TrustFileLength", "FailOnPurpose", "RealEntropy"]
-        .into_iter()
-        .skip(short_or_long(2, 0))
-    {
+    hunt(&["TrustFileLength", "FailOnPurpose", "RealEntropy"]);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn planted_bugs_of_fsyncs_are_found() {
+    hunt(&["AcknowledgeBeforeSync", "NoDirectorySync"]);
+}
+
+fn hunt(names: &[&str]) {
+    for name in names {
         let hunts = canaries::hunt_all(binary(), name, canaries::KEPT_TABLE, JOBS, &|_| {});
         assert!(!hunts.is_empty() && hunts.iter().all(|hunt| hunt.found), "{name}\n{}", canaries::table(&hunts));
     }
@@ -102,7 +115,7 @@ fn planted_bugs_are_found() {
 fn a_plan_and_its_seed_are_the_same_run() {
     let seed = 3;
     // That each scenario's plans survive their text form is a test of `plan`.
-    for name in ["ping", "store_power_cut", "swarm", "replication"].into_iter().take(short_or_long(3, 4)) {
+    for name in ["ping", "store_power_cut", "swarm", "replication"] {
         let scenario = scenarios::find(name).expect("a scenario");
         let run = child(binary(), scenario.name, seed, &BTreeSet::new());
         let replayed = child_of_plan(binary(), &scenario.plan(seed), None);
@@ -156,26 +169,21 @@ fn without_its_last_fault_a_run_is_the_same_up_to_it() {
 
 /// A name that was not synced is lost in the power cut: until then the run can end well, afterwards it cannot.
 #[test]
+#[ignore = "long tier"]
 fn a_failure_is_traced_to_the_moment_that_decided_it() {
     let plan = files::plans().join("broker_power_cut-2.json");
-    let output = Command::new(binary())
-        .arg("why")
-        .arg(plan)
-        .args(["--branches", short_or_long("1", "3")])
-        .output()
-        .expect("it starts");
+    let output = Command::new(binary()).arg("why").arg(plan).args(["--branches", "3"]).output().expect("it starts");
     let text = String::from_utf8_lossy(&output.stdout);
     let (_, decided) = text.split_once("it could not:").unwrap_or_else(|| panic!("{text}"));
     assert!(decided.lines().any(|line| line.contains("broker-0") && line.contains("power cut")), "{text}");
 }
 
-/// The short form ends after the first cuts.
 fn shrinking_effort() -> Effort {
-    let (jobs, runs_max, schedules) = short_or_long((1, 9, 1), (JOBS, 300, 2));
-    Effort { binary: binary().to_owned(), jobs, runs_max, cpu_ms_max: 120_000, schedules }
+    Effort { binary: binary().to_owned(), jobs: JOBS, runs_max: 300, cpu_ms_max: 120_000, schedules: 2 }
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_failure_becomes_a_small_plan() {
     let canaries = BTreeSet::from([Canary::NoDirectorySync]);
     let fails = |seed: &u64| !child(binary(), "broker_death", *seed, &canaries).passed;
@@ -184,24 +192,19 @@ fn a_failure_becomes_a_small_plan() {
     plan.canaries = canaries;
     let effort = shrinking_effort();
     let small = shrink(&plan, &effort, &|_, _| {}).expect("this plan fails");
-    let (faults_max, operations_max) = short_or_long((plan.faults.len() - 1, plan.operations()), (5, 20));
-    assert!(
-        small.plan.faults.len() <= faults_max && small.plan.operations() <= operations_max,
-        "{}",
-        small.plan.text()
-    );
+    assert!(small.plan.faults.len() <= 5 && small.plan.operations() <= 20, "{}", small.plan.text());
     assert_eq!(small.run.checker(), Some("acknowledged messages are kept"));
     let good = scenarios::find("calm").expect("a scenario").plan(2);
     assert!(shrink(&good, &effort, &|_, _| {}).is_none(), "a plan that passes cannot be shrunk");
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_failure_of_the_generated_workload_becomes_two_steps() {
     let mut plan = scenarios::find("deleted_topic").expect("a scenario").plan(1);
     plan.canaries.insert(Canary::DueIntoDeletedTopic);
     let effort = shrinking_effort();
     let small = shrink(&plan, &effort, &|_, _| {}).expect("this plan fails");
-    let steps = 2..=short_or_long(plan.operations() - 1, 2);
-    assert!(small.plan.faults.is_empty() && steps.contains(&small.plan.operations()), "{}", small.plan.text());
+    assert!(small.plan.faults.is_empty() && small.plan.operations() == 2, "{}", small.plan.text());
     assert!(small.plan.text().contains("delete_topic"), "{}", small.plan.text());
 }

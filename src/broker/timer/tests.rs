@@ -1,8 +1,5 @@
 //! The timer with a commit log of a few records: every interleaving of up to eight events.
 
-#[path = "../../../tests/forms.rs"]
-mod forms;
-
 use std::collections::{BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
@@ -348,14 +345,23 @@ impl World {
     }
 }
 
-/// Explores all interleavings of up to seven events, or eight in a long test run: sends, sends due so late that they
-/// must be rewritten, recalls, delivery passes with and without failures, fsyncs, rewrites for retention, crashes, and
-/// power cuts that keep any prefix of the timer log. No message may be delivered early, twice or never.
 #[test]
 fn every_interleaving_of_events_is_legal() {
+    explore(7, 5_000);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn every_interleaving_of_eight_events_is_legal() {
+    explore(8, 20_000);
+}
+
+/// Explores all interleavings of up to `depth` events: sends, sends due so late that they must be rewritten, recalls,
+/// delivery passes with and without failures, fsyncs, rewrites for retention, crashes, and power cuts that keep any
+/// prefix of the timer log. No message may be delivered early, twice or never.
+fn explore(depth: usize, states_min: usize) {
     let mut layer = vec![World::new()];
     let mut seen = HashSet::new();
-    let (depth, states_min) = forms::short_or_long((7, 5_000), (8, 20_000));
     for _ in 0..depth {
         let mut next = Vec::new();
         for world in &layer {

@@ -1,6 +1,5 @@
 //! Real processes under faults, and faults put where no promise allows them.
 
-use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -8,24 +7,84 @@ use std::time::Duration;
 
 use metaq::audit::file::{Block, Entry, decode, encode};
 use metaq::audit::history::Event;
+use metaq::client::Recorder;
+use metaq::env::real;
 use metaq::proto::message::record::{MAGIC_AT, MAGIC_V1};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::real::plan::{Fault, Plan};
-use super::real::stage::{Played, Stage, play};
-use crate::support::{run, session_threads};
+use crate::support::{Process, Server, Tools, eventually, free_address, run, serve, set_flags, text};
 
-const METAQ: &str = env!("CARGO_BIN_EXE_metaq");
+const BROKERS: [&str; 2] = ["broker-0", "broker-1"];
+/// Clients that work until they get SIGTERM.
+const LOAD: &str = "--record-only --seconds 600 --producers 2 --rate 50 --size 100";
+/// More messages than all producers have in flight, so some of them were acknowledged.
+const PROGRESS: usize = 40;
 
-/// Plays a plan that the simulator's tests play as well.
-async fn kept(plan: &str, session_threads: String) -> (Plan, Played, TempDir) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("sim/plans").join(plan);
-    let mut plan = Plan::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
-    plan.settings.insert("sessionThreads".to_owned(), session_threads);
-    let folder = TempDir::new().unwrap();
-    let played = play(Path::new(METAQ), &plan, folder.path()).await;
-    (plan, played, folder)
+/// A NameServer and brokers that keep their addresses over restarts, with a history of the brokers' starts and stops.
+struct Stage {
+    tools: Tools,
+    brokers: [String; 2],
+    settings: &'static [&'static str],
+    recorder: Recorder,
+    folder: TempDir,
+}
+
+impl Stage {
+    fn new(settings: &'static [&'static str]) -> Stage {
+        let folder = TempDir::new().unwrap();
+        let histories = folder.path().join("histories");
+        std::fs::create_dir(&histories).unwrap();
+        let recorder = Recorder::create(&real::env(), histories.join("stage.history")).unwrap();
+        let brokers = BROKERS.map(|_| free_address());
+        Stage { tools: Tools::new(free_address()), brokers, settings, recorder, folder }
+    }
+
+    fn histories(&self) -> PathBuf {
+        self.folder.path().join("histories")
+    }
+
+    fn start_nameserver(&self) -> Server {
+        Server::spawn(serve::nameserver(&self.folder.path().join("ns"), &["--listen", &self.tools.nameservers]))
+    }
+
+    fn start_broker(&self, index: usize) -> Server {
+        let name = format!("brokerName={}", BROKERS[index]);
+        let mut flags = vec!["--listen", self.brokers[index].as_str(), "-n", self.tools.nameservers.as_str()];
+        flags.extend(set_flags(&[&name, "registerNameServerPeriod=10000"]));
+        flags.extend(set_flags(self.settings));
+        self.recorder.add(Event::Up(BROKERS[index].into()));
+        Server::spawn(serve::broker(&self.folder.path().join(BROKERS[index]), &flags))
+    }
+
+    fn kill_broker(&self, index: usize, broker: Server) {
+        broker.end(libc::SIGKILL);
+        self.recorder.add(Event::Down(BROKERS[index].into()));
+    }
+
+    /// Starts `metaq audit run`.
+    fn start_clients(&self, flags: &str) -> Process {
+        let mut command = self.tools.command("audit run --topic Audit --history");
+        command.arg(self.histories()).args(flags.split_whitespace());
+        Process::spawn(command)
+    }
+
+    /// Waits until both brokers have stored further messages.
+    async fn await_sends(&self) {
+        let stored = || {
+            let names = self.tools.run("tail Audit --from begin --format {broker}").out;
+            BROKERS.map(|broker| names.matches(broker).count())
+        };
+        let before = eventually(async || Some(stored()).filter(|counts| !counts.contains(&0))).await;
+        eventually(async || stored().into_iter().zip(before).all(|(now, before)| now >= before + PROGRESS)).await;
+    }
+
+    /// Ends the stage's own history, reads the topic to its end, and judges all histories.
+    fn judge(&self) -> Value {
+        self.recorder.close().unwrap();
+        let ended = self.start_clients("--producers 0 --consumers 0 --seconds 0 --json").ended();
+        serde_json::from_str(&ended.out).unwrap_or_else(|error| panic!("{error}: {ended:?}"))
+    }
 }
 
 /// What came of a promise: `held`, `broken`, `not asked`.
@@ -35,11 +94,43 @@ fn outcome<'a>(verdict: &'a Value, promise: &str) -> &'a str {
     found.and_then(|one| one["outcome"].as_str()).unwrap_or("missing")
 }
 
-#[track_caller]
-fn check(plan: &Plan, played: &Played) {
-    let Played { verdict, trouble } = played;
-    assert!(played.is_good(), "{trouble:?}\n{verdict:#}");
-    assert!(plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Kill { .. })), "the plan kills");
+/// Kills a broker, some clients and the NameServer under load, and pauses the other broker.
+async fn check_promises_under_faults(stage: &Stage) {
+    let nameserver = stage.start_nameserver();
+    let killed = stage.start_broker(0);
+    let paused = stage.start_broker(1);
+    stage.tools.until("cluster list", |ran| BROKERS.iter().all(|broker| ran.out.contains(broker)));
+    stage.tools.done("topic create Audit --queues 4");
+    let clients = stage.start_clients(LOAD);
+    let guests = stage.start_clients(LOAD);
+    guests.wait_for("started 2 producers");
+    stage.await_sends().await;
+
+    stage.kill_broker(0, killed);
+    let _restarted = stage.start_broker(0);
+    paused.process.signal(libc::SIGSTOP);
+    std::thread::sleep(Duration::from_millis(300));
+    paused.process.signal(libc::SIGCONT);
+    guests.end(libc::SIGKILL);
+    let guests = stage.start_clients(LOAD);
+    guests.wait_for("started 2 producers");
+    stage.await_sends().await;
+
+    nameserver.end(libc::SIGKILL);
+    let _nameserver = stage.start_nameserver();
+    stage.await_sends().await;
+    stage.recorder.add(Event::Healed);
+
+    // Each waits until the group has no lag, so both have to stop sending first.
+    clients.signal(libc::SIGTERM);
+    guests.signal(libc::SIGTERM);
+    for mut process in [clients, guests] {
+        eventually(async || process.has_ended()).await;
+        assert_eq!(process.ended().code, Some(0));
+    }
+
+    let verdict = &stage.judge();
+    assert_eq!(verdict["ok"], true, "{verdict:#}");
     for promise in [
         "acknowledged messages",
         "offsets are dense",
@@ -58,17 +149,16 @@ fn check(plan: &Plan, played: &Played) {
 }
 
 #[tokio::test]
-async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
-    let (plan, played, folder) = kept("processes-sync.json", session_threads()).await;
-    check(&plan, &played);
-    a_dropped_message_is_found(&folder.path().join("histories"));
+async fn killed_and_paused_sync_flush_keeps_its_promises() {
+    let stage = Stage::new(&["flushDiskType=SYNC_FLUSH"]);
+    check_promises_under_faults(&stage).await;
+    a_dropped_message_is_found(&stage.histories());
 }
 
 #[tokio::test]
 #[ignore = "long tier"]
-async fn killed_stopped_and_cut_off_async_flush_on_two_threads_keeps_its_promises() {
-    let (plan, played, _folder) = kept("processes-async.json", "2".to_owned()).await;
-    check(&plan, &played);
+async fn killed_and_paused_async_flush_on_two_threads_keeps_its_promises() {
+    check_promises_under_faults(&Stage::new(&["flushDiskType=ASYNC_FLUSH", "sessionThreads=2"])).await;
 }
 
 /// The same histories, but one acknowledged message is not found at the end.
@@ -85,7 +175,7 @@ fn a_dropped_message_is_found(histories: &Path) {
         true
     });
     assert!(dropped);
-    let judged = run(&["audit", histories.to_str().unwrap()]);
+    let judged = run(&["audit", text(histories)]);
     assert_eq!(judged.code, Some(1), "{judged:?}");
     assert!(judged.says("BROKEN") && judged.says("is lost") | judged.says("is no longer stored"), "{judged:?}");
 }
@@ -93,17 +183,17 @@ fn a_dropped_message_is_found(histories: &Path) {
 #[tokio::test]
 #[ignore = "long tier"]
 async fn a_log_that_was_cut_while_its_broker_was_down_is_found() {
-    let folder = TempDir::new().unwrap();
-    let settings = BTreeMap::from([("flushDiskType".to_owned(), "SYNC_FLUSH".to_owned())]);
-    let stage = Stage::start(Path::new(METAQ), 1, 1, &settings, folder.path()).await;
-    let load = ["--record-only", "--seconds", "1", "--producers", "2", "--consumers", "1"];
-    let mut clients = stage.client("clients", load.map(str::to_owned).to_vec());
-    clients.start();
-    assert!(clients.ended(Duration::from_secs(60)).await.is_some_and(|status| status.success()), "{}", clients.said());
-    stage.server("broker-0").unwrap().lock().await.kill();
-    cut_log(&folder.path().join("broker-0"), 3_000);
-    stage.server("broker-0").unwrap().lock().await.start();
-    let verdict = &stage.judge().await;
+    let stage = Stage::new(&["flushDiskType=SYNC_FLUSH"]);
+    let _nameserver = stage.start_nameserver();
+    let broker = stage.start_broker(0);
+    stage.tools.until("topic create Audit --queues 4", |ran| ran.code == Some(0));
+    let recorded = stage.start_clients("--record-only --seconds 1 --producers 2 --consumers 1").ended();
+    assert_eq!(recorded.code, Some(0), "{recorded:?}");
+    stage.kill_broker(0, broker);
+    cut_log(&stage.folder.path().join(BROKERS[0]), 3_000);
+    let _broker = stage.start_broker(0);
+    stage.tools.until("tail Audit --from begin --format {broker}", |ran| ran.code == Some(0));
+    let verdict = &stage.judge();
     assert_eq!(verdict["ok"], false, "{verdict:#}");
     for promise in ["acknowledged messages", "nothing is read"] {
         assert_eq!(outcome(verdict, promise), "broken", "{promise} {verdict:#}");

@@ -3,7 +3,6 @@
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::forms::short_or_long;
 use crate::support::{Ended, Process, SMALL_FILES, Server, run, set_flags, text};
 
 /// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
@@ -49,8 +48,7 @@ fn produce_fails_if_every_send_is_refused() {
 #[ignore = "long tier"]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
-    let messages = short_or_long(2_000, 4_000);
-    let ended = bench(ON_DISK, &format!("neighbour --messages {messages} --size 8192 --seconds 20 --json"));
+    let ended = bench(ON_DISK, "neighbour --messages 4000 --size 8192 --seconds 20 --json");
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let result: Value = serde_json::from_str(ended.lines_with("\"rows\"").next().unwrap()).unwrap();
     let rows = result["rows"].as_array().unwrap();

@@ -17,7 +17,6 @@ use metaq::proto::remoting::{Command, Language, Response, own_request, request, 
 
 use super::transactions::{COMMIT, ROLLBACK, end, send_half};
 use crate::cli::missed::seek;
-use crate::forms::short_or_long;
 use crate::support::{
     Broker, Client, ClientService, Cluster, Tools, bodies, commit_offset, create_group, delete_topic, eventually,
     messages, query_offset, send_command, update_settings,
@@ -270,11 +269,10 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
 #[tokio::test]
 #[ignore = "long tier"]
 async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
-    // Fewer rows with longer names are as large.
-    let (groups, name_len) = short_or_long((2_100, 4_000), (24_000, 240));
+    let groups = 24_000;
     let (cluster, master) = with_master("").await;
     let topic = "t".repeat(100);
-    let long = "g".repeat(name_len);
+    let long = "g".repeat(240);
     {
         let backend = master.backend();
         let mut offsets = backend.tables.offsets();

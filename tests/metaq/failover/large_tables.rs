@@ -1,6 +1,5 @@
 //! Thousands of rows come and go on three nodes. `tests/interop/scale_figures.py` measures 99,000.
 
-use crate::forms::short_or_long;
 use crate::support::put;
 use crate::support::trio::{NAME, Trio};
 
@@ -21,7 +20,7 @@ fn many_rows_are_deleted_with_few_requests_and_stay_deleted() {
     };
     let names = |kind: &str| trio.run(&[kind, "list", "--format", &format!("{{{kind}}}")]).out;
     // More than one request takes, and enough for the journals of both tables.
-    let topics = short_or_long(1_050, 2_100);
+    let topics = 2_100;
     let late = format!("many{}", topics - 40);
     apply(topics, 300);
     assert_eq!(names("topic").lines().count(), topics);

@@ -5,7 +5,6 @@ use metaq::env::real;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::forms::short_or_long;
 use crate::support::{Process, Server, eventually_blocking, put};
 
 const LETTERS: &str = "%DLQ%g";
@@ -100,7 +99,7 @@ fn the_start_of_a_text_is_a_text() {
 #[tokio::test]
 #[ignore = "long tier"]
 async fn commands_read_many_messages_in_order() {
-    let count: usize = short_or_long(20_000, 100_000);
+    let count: usize = 100_000;
     let up = capped(512, 8);
     let producer = Client::new(&real::env(), up.nameserver()).unwrap().producer("p").start().unwrap();
     // Filters and large messages end pulls early or late, which must not lose or repeat what was pulled ahead.

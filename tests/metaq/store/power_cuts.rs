@@ -11,7 +11,6 @@ use metaq::store::{FlushMode, StoreError};
 
 use super::folder::Folder;
 use super::support::{Dice, Running, START, World, message};
-use crate::forms::short_or_long;
 use crate::mem_disk::{MemDisk, Op};
 
 /// Lives of one store, each ended by a power cut.
@@ -146,7 +145,15 @@ async fn run(seed: u64) {
 
 #[tokio::test]
 async fn nothing_flushed_is_ever_lost() {
-    for seed in 0..short_or_long(SEEDS / 4, SEEDS) {
+    for seed in 0..SEEDS / 4 {
+        run(seed).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "long tier"]
+async fn nothing_flushed_is_lost_with_further_seeds() {
+    for seed in SEEDS / 4..SEEDS {
         run(seed).await;
     }
 }

@@ -8,7 +8,6 @@ use metaq::store::QueueEntry;
 
 use super::folder::{Folder, QUEUE, Served};
 use super::support::{Dice, START};
-use crate::forms::short_or_long;
 use crate::mem_disk::now;
 
 const ZEROS: QueueEntry = QueueEntry { physical: PhysicalOffset(0), size: 0, tags_code: 0 };
@@ -34,7 +33,17 @@ fn expired(messages: u64) -> Folder {
 
 #[test]
 fn any_loss_of_derived_files_is_made_good() {
-    for seed in 0..short_or_long(20, 500) {
+    lose_derived_files(0..20);
+}
+
+#[test]
+#[ignore = "long tier"]
+fn further_losses_of_derived_files_are_made_good() {
+    lose_derived_files(20..500);
+}
+
+fn lose_derived_files(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         println!("seed {seed}");
         let mut dice = Dice(seed);
         let min = dice.roll(2) * dice.roll(10);

@@ -139,6 +139,10 @@ impl Process {
         ended
     }
 
+    pub fn has_ended(&mut self) -> bool {
+        self.child.try_wait().unwrap().is_some()
+    }
+
     /// Waits for its end.
     pub fn ended(mut self) -> Ended {
         while self.receive("its end") {}
