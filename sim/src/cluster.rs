@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{Either, select};
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use metaq::config::nameserver::NameServerSettings;
@@ -24,7 +24,7 @@ use crate::client::{ClientError, Consumer, Remote, Routes};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
 use crate::inspect::{Masters, Seeker};
-use crate::plan::{EXTRA_KEYS, Plan, broker_name};
+use crate::plan::{Plan, broker_name};
 use crate::replicas::quorum::QuorumWatch;
 use crate::trace::What;
 use crate::well_known::{AUDITORS, BROKER_PORT, GRPC_PORT, NAMESERVER_PORT, QUEUES, STORE, TOPIC};
@@ -72,15 +72,9 @@ pub struct Cluster {
     has_workloads: bool,
     /// The brokers' object storage settings, if the plan uses a bucket.
     tiering: String,
-    /// The lines of the plan's settings with [`EXTRA_KEYS`].
-    extra: String,
     /// For each broker, the machines that may be acting as its master. All clones of the cluster share this.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
-}
-
-fn extra_settings(plan: &Plan) -> String {
-    EXTRA_KEYS.iter().filter_map(|key| Some(format!("{key}={}\n", plan.settings.get(*key)?))).collect()
 }
 
 impl Cluster {
@@ -140,7 +134,6 @@ impl Cluster {
             named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::settings::tier_settings(plan),
-            extra: extra_settings(plan),
             masters,
             quorum,
         };
@@ -181,7 +174,6 @@ impl Cluster {
             named: plan.named,
             has_workloads: !plan.workloads.is_empty(),
             tiering: crate::settings::tier_settings(plan),
-            extra: extra_settings(plan),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }
     }
@@ -282,7 +274,12 @@ impl Cluster {
 
     /// The settings of the master of broker `index`.
     pub(crate) fn settings_of(&self, index: usize) -> BrokerSettings {
-        let mut settings = BrokerSettings::from(self.config_of(index));
+        self.settings_from(self.config_of(index))
+    }
+
+    /// Adds the keys for gRPC and object storage that the plan needs to `config`.
+    pub(crate) fn settings_from(&self, config: BrokerConfig) -> BrokerSettings {
+        let mut settings = BrokerSettings::from(config);
         if self.has_workloads {
             // A short minimum invisible time keeps runs short.
             let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000");
@@ -290,9 +287,6 @@ impl Cluster {
         }
         if !self.tiering.is_empty() {
             settings.apply(&self.tiering).expect("these are good settings");
-        }
-        if !self.extra.is_empty() {
-            settings.apply(&self.extra).expect("these are good settings");
         }
         settings
     }
@@ -451,8 +445,15 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
         let start = async {
             let mut secured = BrokerSettings::default();
             security::apply(&world, node, &mut secured)?;
-            NameServerHandle::start_with(&env, settings, &secured.security, address, Path::new("/data/nameserver"))
-                .await
+            NameServerHandle::start(
+                &env,
+                settings,
+                &secured.security,
+                address,
+                Path::new("/data/nameserver"),
+                Beside::default(),
+            )
+            .await
         };
         match start.await {
             Ok(_running) => {
@@ -477,7 +478,7 @@ fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
             Ok(settings) => settings,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
-        let running = match BrokerHandle::start_with(&env, settings, address).await {
+        let running = match BrokerHandle::start(&env, settings, address, None).await {
             Ok(running) => running,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use metaq::config::broker::{BrokerConfig, FlushDiskType};
+use metaq::config::broker::{BrokerConfig, BrokerSettings, FlushDiskType};
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::Canary;
 use serde::{Deserialize, Serialize};
@@ -35,8 +35,6 @@ use crate::triggers::Trigger;
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
 /// The setting for whether retention waits for unread messages.
 pub(crate) const KEEP_UNREAD: &str = "keepUnreadMessages";
-/// The keys of [`Plan::settings`] that brokers take as they are, and that [`BrokerConfig`] lacks.
-pub(crate) const EXTRA_KEYS: [&str; 2] = [RECORD_HOURS, KEEP_UNREAD];
 /// The retention in object storage. A plan with this setting has a bucket, also without the workload `tier`.
 pub(crate) const BUCKET_HOURS: &str = "tieredStoreFileReservedTime";
 /// The setting for the minimum size of the in-sync set, as a key of [`Layout::members`].
@@ -281,17 +279,16 @@ impl Plan {
         if let Some((_, config)) = LAST.with_borrow(Clone::clone).filter(|(settings, _)| *settings == self.settings) {
             return Ok(config);
         }
-        let mut config = BrokerConfig::default();
+        let mut settings = BrokerSettings::default();
         for (key, value) in usual_settings() {
-            config.set(key, &value)?;
+            settings.set(key, &value)?;
         }
-        for (key, value) in
-            self.settings.iter().filter(|(key, _)| *key != BUCKET_HOURS && !EXTRA_KEYS.contains(&key.as_str()))
-        {
-            config.set(key, value)?;
+        // The bucket's retention comes with its other keys, from `tier_settings`.
+        for (key, value) in self.settings.iter().filter(|(key, _)| *key != BUCKET_HOURS) {
+            settings.set(key, value)?;
         }
-        LAST.set(Some((self.settings.clone(), config.clone())));
-        Ok(config)
+        LAST.set(Some((self.settings.clone(), settings.config.clone())));
+        Ok(settings.config)
     }
 
     /// The NameServers' settings.

@@ -3,10 +3,10 @@
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue};
-use clap::{Arg, ArgAction, Args, Command, CommandFactory, Error, FromArgMatches};
+use clap::{Args, Command, CommandFactory, Error, FromArgMatches};
 
 use super::support::connect::ClusterArgs;
-use super::support::output::{choose_log_format, tell};
+use super::support::output::{LogArgs, tell};
 use super::support::show::ListArgs;
 use super::{Cli, mqadmin};
 
@@ -76,7 +76,7 @@ const NO_CONTROLLER: &str = "controllers run in the NameServers: start three wit
 const PROXY_OPTIONS: [(&str, &str); 3] =
     [("-pc", "--proxyConfigPath"), ("-pm", "--proxyMode"), ("-bc", "--brokerConfigPath")];
 
-/// Parses `words`, of which the first is the program's name. A server's `--log-format` takes effect here.
+/// Parses `words`, of which the first is the program's name.
 pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
     let mut root = Cli::command();
     let mut words = words.into_iter().collect::<Vec<OsString>>();
@@ -88,15 +88,13 @@ pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Er
         tell!("note: `{}` belongs to no option, and has no effect", stray.display());
     }
     let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_metaq_hint(error, &words))?;
-    choose_log_format(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
 }
 
 /// Turns `metaq -n ADDR topic --json list` into `metaq topic list -n ADDR --json`. Global options would not do: the commands
 /// differ in their defaults, and some do not take them.
 fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
-    let mut shared = ListArgs::augment_args(ClusterArgs::augment_args(Command::new("shared")));
-    shared = shared.arg(Arg::new("log_format").long("log-format").action(ArgAction::Set));
+    let shared = LogArgs::augment_args(ListArgs::augment_args(ClusterArgs::augment_args(Command::new("shared"))));
     let mut command = Some(root);
     let mut path_end = 1;
     let mut at = 1;

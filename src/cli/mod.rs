@@ -15,21 +15,13 @@ use self::commands::{
     acl, audit, broker, cluster, context, dlq, generate, group, message, offset, ready, send, store, tail, tier, topic,
     txn, user,
 };
-use self::serve::addresses::{AddressArgs, OutsidePortArgs};
-use self::serve::apply::ApplyAtStart;
-pub use self::serve::args::{BrokerArgs, NameserverArgs, UpArgs};
-use self::serve::groups::GroupsArgs;
-use self::serve::grpc::GrpcArgs;
-use self::serve::peers::PeersArgs;
+use self::serve::args::{BrokerArgs, NameserverArgs, UpArgs};
 use self::serve::settings::Given;
-use self::serve::standby::StandbyArgs;
-use self::serve::temporary::TemporaryArgs;
-use self::serve::up::{MoreUpArgs, up};
+use self::serve::up::up;
 use self::serve::{console, secure};
 use self::support::output::{self, tell};
 use crate::admin::failure;
 use crate::env::real::process::end_at_stop_signals_as_init;
-use crate::http::HttpArgs;
 
 /// The text of `--version`. `build.rs` supplies the commit.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("METAQ_COMMIT"), ")");
@@ -59,7 +51,6 @@ const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("META
 /// NAMESRV_ADDR=127.0.0.1:9876, and the gRPC SDKs to the endpoint 127.0.0.1:8081.
 #[derive(Debug, Parser)]
 #[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
-#[command(mut_subcommands = output::with_log_format)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -76,67 +67,12 @@ enum Command {
     ///
     ///   metaq secure init --hosts a,b,c secure
     #[command(verbatim_doc_comment)]
-    Up {
-        #[command(flatten)]
-        args: Given<UpArgs>,
-        #[command(flatten)]
-        temporary: TemporaryArgs,
-        #[command(flatten)]
-        peers: PeersArgs,
-        #[command(flatten)]
-        standby: StandbyArgs,
-        #[command(flatten)]
-        groups: GroupsArgs,
-        #[command(flatten)]
-        secure: secure::SecureArgs,
-        #[command(flatten)]
-        apply: ApplyAtStart,
-        #[command(flatten)]
-        addresses: AddressArgs,
-        #[command(flatten)]
-        outside: OutsidePortArgs,
-        #[command(flatten)]
-        grpc: GrpcArgs,
-        #[command(flatten)]
-        http: HttpArgs,
-    },
+    Up(Given<UpArgs>),
     /// Start a NameServer
     #[command(alias = "namesrv")]
-    Nameserver {
-        #[command(flatten)]
-        args: Given<NameserverArgs>,
-        #[command(flatten)]
-        outside: OutsidePortArgs,
-        #[command(flatten)]
-        peers: PeersArgs,
-        /// Require TLS, and credentials for changes, with the files that `metaq secure` made for this host. The data
-        /// directory remembers the folder
-        #[arg(long, value_name = "DIR")]
-        secure_dir: Option<std::path::PathBuf>,
-        #[command(flatten)]
-        http: HttpArgs,
-    },
+    Nameserver(Given<NameserverArgs>),
     /// Start a broker, or administer one: init, replace, remaining, retire, promote, forget, manual, drain, undrain, lag, producers, clean
-    Broker {
-        #[command(flatten)]
-        args: BrokerArgs,
-        /// Let the controllers elect the master among the brokers of this brokerName. The NameServers need --peers. Sets
-        /// enableFailover
-        #[arg(long)]
-        failover: bool,
-        /// As with Apache's `mqbroker`: serve gRPC clients, on port 8081 unless --grpc or grpcServerPort names another
-        #[arg(long)]
-        enable_proxy: bool,
-        /// Require TLS and credentials, with the files that `metaq secure` made for this host. The store remembers the folder
-        #[arg(long, value_name = "DIR")]
-        secure_dir: Option<std::path::PathBuf>,
-        #[command(flatten)]
-        addresses: AddressArgs,
-        #[command(flatten)]
-        grpc: GrpcArgs,
-        #[command(flatten)]
-        http: HttpArgs,
-    },
+    Broker(BrokerArgs),
     Console(console::ConsoleArgs),
     Ready(ready::ReadyArgs),
     Send(send::SendArgs),
@@ -191,20 +127,10 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { mut args, temporary, peers, standby, groups, secure, apply, addresses, outside, grpc, http } => {
-            outside.add_to(&mut args.set);
-            addresses.add_to(&mut args.set);
-            up(args, MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http })
-        }
-        Command::Nameserver { mut args, outside, peers, secure_dir, http } => {
-            outside.add_to(&mut args.set);
-            serve::nameserver(args, &peers, secure_dir.as_deref(), http)
-        }
-        Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => broker::run(command),
-        Command::Broker { mut args, failover, enable_proxy, secure_dir, addresses, grpc, http } => {
-            addresses.add_to(&mut args.set);
-            serve::broker(args, failover, secure_dir.as_deref(), grpc.on_by_default(enable_proxy), http)
-        }
+        Command::Up(args) => up(args),
+        Command::Nameserver(args) => serve::nameserver(args),
+        Command::Broker(BrokerArgs { command: Some(command), .. }) => broker::run(command),
+        Command::Broker(args) => serve::broker(args),
         Command::Console(args) => console::run(args),
         Command::Ready(args) => ready::run(&args),
         Command::Send(args) => send::run(args),

@@ -176,7 +176,6 @@ mod tests {
 
     use super::*;
     use crate::config::broker::BrokerSettings;
-    use crate::config::controller::ControllerConfig;
     use crate::config::keys;
     use crate::config::nameserver::NameServerSettings;
     use crate::config::security::SecurityConfig;
@@ -187,12 +186,7 @@ mod tests {
             (Server::Broker, keys::list(&BrokerSettings::default())),
             (
                 Server::NameServer,
-                [
-                    keys::list(&NameServerSettings::default()),
-                    keys::list(&SecurityConfig::default()),
-                    keys::list(&ControllerConfig::default()),
-                ]
-                .concat(),
+                [keys::list(&NameServerSettings::default()), keys::list(&SecurityConfig::default())].concat(),
             ),
         ] {
             let mut seen: BTreeSet<&str> = served.iter().map(|(key, _)| key.as_str()).collect();

@@ -2,8 +2,7 @@
 
 use serde::Serialize;
 
-use super::broker::{BrokerConfig, ExtraConfig};
-use super::controller::ControllerConfig;
+use super::broker::BrokerConfig;
 use super::keys;
 use super::nameserver::NameServerSettings;
 use super::rows::Row;
@@ -32,20 +31,12 @@ pub(crate) fn of_name_server() -> Vec<Entry> {
 }
 
 pub(super) fn broker_only() -> Vec<Entry> {
-    [
-        table::<BrokerConfig>(BrokerConfig::ROWS, BrokerConfig::DESCRIPTIONS, broker_protects),
-        table::<ExtraConfig>(ExtraConfig::ROWS, ExtraConfig::DESCRIPTIONS, broker_protects),
-    ]
-    .concat()
+    table::<BrokerConfig>(BrokerConfig::ROWS, BrokerConfig::DESCRIPTIONS, broker_protects)
 }
 
 pub(super) fn name_server_only() -> Vec<Entry> {
     let protects = |key: &str| NameServerSettings::default().protects(key);
-    [
-        table::<NameServerSettings>(NameServerSettings::ROWS, NameServerSettings::DESCRIPTIONS, protects),
-        table::<ControllerConfig>(ControllerConfig::ROWS, ControllerConfig::DESCRIPTIONS, protects),
-    ]
-    .concat()
+    table::<NameServerSettings>(NameServerSettings::ROWS, NameServerSettings::DESCRIPTIONS, protects)
 }
 
 pub(super) fn of_both_servers() -> Vec<Entry> {

@@ -154,21 +154,8 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
         // Apache's defaults for them differ from metaq's, and they matter only to servers that use TLS.
         let has_no_effect = default.eq_ignore_ascii_case(value.trim())
             || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
-        let reason = match server {
-            Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
-            Server::NameServer => {
-                "these settings do not have this key; a NameServer takes only those of SecurityConfig"
-            }
-        };
+        let reason = "these settings do not have this key; a NameServer takes only those of SecurityConfig";
         return if has_no_effect { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
-    }
-    // `BrokerConfig` lacks these Apache keys. It ignores them, unless they enable the metrics port.
-    let extra = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort", "priorityOrderAsc"];
-    if server == Server::Broker && extra.contains(&key) && !fields(settings).contains_key(key) {
-        let has_no_effect = key != extra[0] || ["", "DISABLE"].contains(&&*value.trim().to_uppercase());
-        let refusal =
-            || SetError::NotOffered { key: shown(key), value: shown(value), feature: "exporter in a library" };
-        return if has_no_effect { Ok(None) } else { Err(refusal()) };
     }
     let refusable = || server.refused().map(|refused| refused.key);
     if refusable().chain(server.harmless()).any(|listed| listed == key) {
@@ -246,7 +233,7 @@ pub fn list<S: Serialize>(settings: &S) -> Vec<(String, String)> {
 }
 
 /// All keys with their values, one `key=value` per line. Secrets are hidden.
-pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
+pub(crate) fn to_properties<S: Serialize>(settings: &S) -> String {
     let mut text = String::new();
     for (key, value) in list(settings) {
         properties::write(&mut text, &key, hidden(&key, &value));

@@ -38,7 +38,7 @@ macro_rules! settings {
 mod apache;
 pub mod broker;
 pub(crate) mod bucket_url;
-pub mod controller;
+pub(crate) mod controller;
 pub(crate) mod encoding;
 #[cfg(any(test, feature = "operations"))]
 pub(crate) mod entries;

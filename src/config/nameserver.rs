@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::apache::Server;
-use super::controller::ControllerConfig;
 use super::keys::{self, SetError};
-use super::{security, used, values};
+use super::{controller, properties, rows, security, used, values};
 
 settings! {
     /// Settings of a NameServer, with RocketMQ's keys where it has them.
@@ -52,6 +51,24 @@ settings! {
     max_route_entries: usize = 2_000_000, live, min(1);
     /// Maximum number of namespaces and keys in the KV config together. metaq only.
     max_kv_config_entries: usize = 100_000, live, min(1);
+
+    // Automatic failover and the outside port.
+    /// Run a controller. The value lists the NameServers that run one, this one included, separated by `;`. `--peers`
+    /// overrides it. metaq only.
+    controller_peers: String = String::new(), fixed;
+    /// How long a broker may be silent before the controller considers it dead, in ms.
+    controller_heart_beat_timeout_mills: u64 = 2_000, fixed, unit("ms");
+    /// Add a write-only broker name `NAME@standby` to routes, which leads to a slave. Producers whose master is dead
+    /// retry there. metaq only.
+    standby_routes: bool = false, fixed;
+    /// Close the idle connections of Java clients while an elected master runs on this machine, so that they do not lose
+    /// their NameServer together with it. A request that crosses the close fails. metaq only.
+    close_clients_beside_master: bool = false, fixed;
+    /// Move masters, one at a time, until no host has two more than another. Each move holds the sends of one replica group for
+    /// a moment. metaq only.
+    spread_masters: bool = true, fixed;
+    /// A second port, whose routes give each broker's `outsideAddress`. 0: none. `--outside-port` sets it. metaq only.
+    outside_port: u16 = 0, fixed;
 }
 
 /// Why a request could not change the settings. Nothing is changed then.
@@ -87,11 +104,32 @@ impl NameServerSettings {
     }
 
     /// Sets one key from text.
-    pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
+    pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
         if let Some(changed) = keys::changed(self, Server::NameServer, key, value)? {
+            changed.check().map_err(|reason| SetError::bad_value(key, value, reason))?;
             *self = changed;
         }
         Ok(())
+    }
+
+    /// Validates the controller's values. The error is the reason.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        controller::check_peers(&self.controller_peers)?;
+        if !(500..=600_000).contains(&self.controller_heart_beat_timeout_mills) {
+            return Err("the heartbeat time-out has to be between 500 and 600000 ms".to_owned());
+        }
+        Ok(())
+    }
+
+    /// The addresses in `controllerPeers`, sorted.
+    pub(crate) fn peers(&self) -> Vec<String> {
+        controller::peers(&self.controller_peers)
+    }
+
+    /// These settings with the defaults of all keys for failover and the outside port.
+    pub(crate) fn without_failover(&self) -> Self {
+        let fixed = rows::OF_NAME_SERVER.iter().filter(|(_, row)| row.is_fixed).map(|(key, _)| key.as_str());
+        keys::merged(self, &NameServerSettings::default(), &Vec::from_iter(fixed))
     }
 
     /// The effective settings, with a warning for each value that was replaced. Start-up, `-p` and run-time changes all
@@ -104,7 +142,12 @@ impl NameServerSettings {
 
     /// Whether a change of `key` by request takes effect at once.
     pub(crate) fn is_live(key: &str) -> bool {
-        super::rows::OF_NAME_SERVER.get(key).is_some_and(|row| row.is_live)
+        rows::OF_NAME_SERVER.get(key).is_some_and(|row| row.is_live)
+    }
+
+    /// Whether `key` concerns failover or the outside port. Only a start sets these keys.
+    pub(crate) fn is_fixed(key: &str) -> bool {
+        rows::OF_NAME_SERVER.get(key).is_some_and(|row| row.is_fixed)
     }
 
     /// True if no request may change `key`.
@@ -115,7 +158,7 @@ impl NameServerSettings {
             || values::is_path(key)
             || listed()
             || security::default_of(key).is_some()
-            || ControllerConfig::has(key)
+            || NameServerSettings::is_fixed(key)
     }
 
     /// Applies the properties text of an UPDATE_NAMESRV_CONFIG request. Returns the new settings, and the keys and
@@ -145,9 +188,17 @@ impl NameServerSettings {
         Ok((changed.in_effect().0, changes))
     }
 
-    /// All settings as a properties text.
+    /// The properties text for the response to GET_NAMESRV_CONFIG. It leaves out the keys for failover and the outside
+    /// port while all of them have their defaults.
     pub fn to_properties(&self) -> String {
-        keys::to_properties(self)
+        let has_defaults = *self == self.without_failover();
+        let mut text = String::new();
+        for (key, value) in keys::list(self) {
+            if !(has_defaults && NameServerSettings::is_fixed(&key)) {
+                properties::write(&mut text, &key, &value);
+            }
+        }
+        text
     }
 }
 
@@ -189,5 +240,30 @@ mod tests {
         for text in ["listenPort=65536", "listenPort=-1", "enableTopicList=maybe"] {
             assert!(matches!(settings.changed_by(text), Err(ChangeError::Illegal(_))), "{text}");
         }
+    }
+
+    #[test]
+    fn peers_are_a_set_of_reachable_addresses() {
+        let mut settings = NameServerSettings::default();
+        settings.set("controllerPeers", "b:9876; a:9876,[::1]:9876;").unwrap();
+        assert_eq!(settings.peers(), ["[::1]:9876", "a:9876", "b:9876"]);
+        for wrong in ["a", "a:0", "a:1;a:1", "0.0.0.0:9876", "a:1;a:2;a:3;a:4;a:5;a:6;a:7;a:8"] {
+            assert!(matches!(settings.set("controllerPeers", wrong), Err(SetError::BadValue { .. })), "{wrong}");
+        }
+        assert!(settings.set("controllerHeartBeatTimeoutMills", "0").is_err());
+    }
+
+    #[test]
+    fn no_request_changes_failover_and_a_response_shows_it_once_it_is_set() {
+        let mut settings = NameServerSettings::default();
+        let all = keys::list(&settings);
+        let fixed = Vec::from_iter(all.iter().filter(|(key, _)| NameServerSettings::is_fixed(key)));
+        assert_eq!(fixed.len(), 6);
+        for (key, value) in &fixed {
+            assert_eq!(settings.changed_by(&format!("{key}={value}")), Err(ChangeError::Protected), "{key}");
+        }
+        assert_eq!(settings.to_properties().lines().count(), all.len() - fixed.len());
+        settings.set("outsidePort", "9877").unwrap();
+        assert_eq!(settings.to_properties(), keys::to_properties(&settings));
     }
 }

@@ -9,7 +9,7 @@ pub(crate) const KEY: &str = "unfinishedRetirement";
 /// accepts sends from producers with a stale route.
 #[inline]
 pub(crate) fn is_closed(settings: &BrokerSettings) -> bool {
-    !settings.config.is_writable() && !settings.extra.unfinished_retirement.is_empty()
+    !settings.config.is_writable() && !settings.config.unfinished_retirement.is_empty()
 }
 
 /// The properties text that closes a broker and records the `broker retire` command `line`. An empty `line` reopens it.

@@ -5,8 +5,7 @@ use std::sync::LazyLock;
 
 use serde::Serialize;
 
-use super::broker::{BrokerConfig, ExtraConfig};
-use super::controller::ControllerConfig;
+use super::broker::BrokerConfig;
 use super::keys;
 use super::nameserver::NameServerSettings;
 use super::security::{AccessConfig, SecurityConfig};
@@ -16,6 +15,7 @@ use super::security::{AccessConfig, SecurityConfig};
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Row {
     pub is_live: bool,
+    pub is_fixed: bool,
     pub is_path: bool,
     pub locates_store: bool,
     pub min: u64,
@@ -31,6 +31,7 @@ impl Row {
     /// A key without attributes: a request may change it, with effect from the next start.
     pub(super) const PLAIN: Row = Row {
         is_live: false,
+        is_fixed: false,
         is_path: false,
         locates_store: false,
         min: 0,
@@ -42,6 +43,11 @@ impl Row {
     /// A change by request takes effect at once. So the code has to read the key at each use.
     pub(super) const fn live(self) -> Row {
         Row { is_live: true, ..self }
+    }
+
+    /// A NameServer's key that no request may change: one of its controller, of failover or of its outside port.
+    pub(super) const fn fixed(self) -> Row {
+        Row { is_fixed: true, ..self }
     }
 
     /// The key names a file or folder. No request may point it elsewhere.
@@ -92,7 +98,6 @@ type Rows = BTreeMap<String, Row>;
 static OF_BROKER: LazyLock<Rows> = LazyLock::new(|| {
     let mut rows = Rows::new();
     add::<BrokerConfig>(&mut rows, BrokerConfig::ROWS);
-    add::<ExtraConfig>(&mut rows, ExtraConfig::ROWS);
     add::<SecurityConfig>(&mut rows, SecurityConfig::ROWS);
     add::<AccessConfig>(&mut rows, AccessConfig::ROWS);
     rows
@@ -101,7 +106,6 @@ static OF_BROKER: LazyLock<Rows> = LazyLock::new(|| {
 pub(super) static OF_NAME_SERVER: LazyLock<Rows> = LazyLock::new(|| {
     let mut rows = Rows::new();
     add::<NameServerSettings>(&mut rows, NameServerSettings::ROWS);
-    add::<ControllerConfig>(&mut rows, ControllerConfig::ROWS);
     rows
 });
 

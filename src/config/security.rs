@@ -352,7 +352,7 @@ fn initial_user(json: &str) -> Result<Credentials, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::broker::{BrokerConfig, BrokerSettings, UpdateError};
+    use crate::config::broker::{BrokerSettings, UpdateError};
     use crate::config::nameserver::NameServerSettings;
 
     #[test]
@@ -387,8 +387,8 @@ mod tests {
 
     #[test]
     fn settings_that_cannot_hold_a_protection_refuse_it() {
-        assert!(BrokerConfig::default().apply("aclEnable=true").is_err());
+        assert!(NameServerSettings::default().apply("aclEnable=true").is_err());
         assert!(NameServerSettings::default().apply("tls.server.mode=enforcing").is_err());
-        assert_eq!(BrokerConfig::default().apply("aclEnable=false\ntls.client.authServer=false"), Ok(vec![]));
+        assert_eq!(NameServerSettings::default().apply("aclEnable=false\ntls.client.authServer=false"), Ok(vec![]));
     }
 }

@@ -147,7 +147,7 @@ impl Backend {
     /// Refuses a client's namespace unless it is empty or one of the cluster's own. A namespace separates nothing, so
     /// serving it would mix the messages of several. The refusal is logged too, because consumers hide most errors.
     fn check_namespace(&self, namespace: &str) -> Result<(), ForeignNamespace> {
-        if namespace.is_empty() || self.node.settings().extra.owns_namespace(namespace) {
+        if namespace.is_empty() || self.node.settings().config.owns_namespace(namespace) {
             return Ok(());
         }
         let refusal = ForeignNamespace(shown(namespace).to_string());

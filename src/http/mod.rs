@@ -34,7 +34,7 @@ use crate::actors::nameserver::{NameServerHandle, StandbySource};
 use crate::actors::security::{self, Security, with_tls_file};
 use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::client::{ClientOptions, Credentials};
-use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::security::SecurityConfig;
 use crate::env::{Env, Executor, Millis, Secret, spawn};
 use crate::net::Entrance;
@@ -80,22 +80,22 @@ pub(crate) struct Host {
 
 impl Host {
     pub(crate) fn of_broker(settings: &BrokerSettings, address: SocketAddr) -> Result<Host> {
-        let BrokerSettings { config, extra, security, access, .. } = settings;
-        let exporter = extra.exports_metrics().then(|| exporter_address(extra, address)).transpose()?;
+        let BrokerSettings { config, security, access, .. } = settings;
+        let exporter = config.exports_metrics().then(|| exporter_address(config, address)).transpose()?;
         Ok(Host {
             security: security.clone(),
             folder: config.store_path_root_dir.as_str().into(),
             names: settings.host_names(),
             protection: Protection::of(access),
-            exporter: exporter.map(|address| (address, extra.metrics_plain_text)),
+            exporter: exporter.map(|address| (address, config.metrics_plain_text)),
         })
     }
 }
 
-fn exporter_address(extra: &ExtraConfig, broker: SocketAddr) -> Result<SocketAddr> {
-    match extra.metrics_prom_exporter_host.trim() {
-        "" => Ok(SocketAddr::new(broker.ip(), extra.metrics_prom_exporter_port)),
-        host => resolve_bind_address(host, extra.metrics_prom_exporter_port),
+fn exporter_address(config: &BrokerConfig, broker: SocketAddr) -> Result<SocketAddr> {
+    match config.metrics_prom_exporter_host.trim() {
+        "" => Ok(SocketAddr::new(broker.ip(), config.metrics_prom_exporter_port)),
+        host => resolve_bind_address(host, config.metrics_prom_exporter_port),
     }
 }
 

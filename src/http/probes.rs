@@ -153,7 +153,7 @@ fn failure(site: &Site) -> Option<String> {
             // Behind a service address, the broker's own failures do not count: replicas fill their disks together, and
             // consumers have no other address. A master hands over if another member can relieve it.
             let has_one_address =
-                broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
+                broker.node.failover.is_some() && !broker.node.settings().config.service_address.is_empty();
             if member_reason.is_some() || has_one_address {
                 return member_reason;
             }

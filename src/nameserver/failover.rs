@@ -75,7 +75,6 @@ impl RouteTable {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::RegistrationExtras;
     use super::super::{Queues, Registered, Registration};
     use super::*;
     use crate::env::ConnectionId;
@@ -99,17 +98,14 @@ mod tests {
             broker,
             broker_id,
             address,
-            ha_address: "",
-            zone: None,
-            timeout_ms: None,
             acting_master: Some(false),
             version: DataVersion { state_version, ..DataVersion::default() },
             topics: &[("T", queues), ("%RETRY%g", queues)],
             complete: true,
-            filter_servers: &[],
+            has_failover,
+            ..Registration::default()
         };
-        let extras = RegistrationExtras { has_failover, ..RegistrationExtras::default() };
-        let registered = table.register_member(Millis(0), ConnectionId(connection), &new, extras, &mut Vec::new());
+        let registered = table.register(Millis(0), ConnectionId(connection), &new, &mut Vec::new());
         table.check();
         registered.unwrap()
     }

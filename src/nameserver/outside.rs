@@ -126,16 +126,12 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
-    use super::super::registration::{NAME_BYTES_MAX, RegisterError, RegistrationExtras};
-    use super::super::service_addresses::tests::{group, in_words, lose, register};
+    use super::super::registration::{NAME_BYTES_MAX, RegisterError};
+    use super::super::service_addresses::tests::{Declared, group, in_words, lose, register};
     use super::*;
 
-    fn member(has_failover: bool, address: &str) -> RegistrationExtras<'_> {
-        RegistrationExtras {
-            has_failover,
-            outside_address: Some(address).filter(|it| !it.is_empty()),
-            ..RegistrationExtras::default()
-        }
+    fn member(has_failover: bool, address: &str) -> Declared<'_> {
+        Declared { has_failover, outside_address: Some(address).filter(|it| !it.is_empty()), ..Declared::default() }
     }
 
     fn shown(table: &RouteTable) -> String {

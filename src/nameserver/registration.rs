@@ -21,7 +21,7 @@ pub const NAME_BYTES_MAX: usize = 1024;
 pub const FILTER_SERVERS_MAX: usize = 64;
 
 /// The content of a REGISTER_BROKER request.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Registration<'a> {
     /// Cluster name.
     pub cluster: &'a str,
@@ -48,11 +48,8 @@ pub struct Registration<'a> {
     pub complete: bool,
     /// The addresses of the broker's filter servers.
     pub filter_servers: &'a [String],
-}
 
-/// The fields that metaq's brokers add to a [`Registration`].
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct RegistrationExtras<'a> {
+    // The fields that only metaq's brokers send.
     /// Whether controllers elect the master of this broker name.
     pub has_failover: bool,
     /// The broker's `serviceAddress`.
@@ -120,7 +117,8 @@ pub enum RegisterError {
 }
 
 impl RouteTable {
-    /// Applies a broker's registration to the routes.
+    /// Applies a broker's registration to the routes. With failover, an address moves between id 0 and its member id. A
+    /// master of an older epoch is no conflict: it was deposed, and will return as a slave.
     pub fn register(
         &mut self,
         now: Millis,
@@ -128,20 +126,8 @@ impl RouteTable {
         new: &Registration<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        self.register_member(now, connection, new, RegistrationExtras::default(), effects)
-    }
-
-    /// [`RouteTable::register`] with metaq's additional fields. With failover, an address moves between id 0 and its
-    /// member id. A master of an older epoch is no conflict: it was deposed, and will return as a slave.
-    pub(super) fn register_member(
-        &mut self,
-        now: Millis,
-        connection: ConnectionId,
-        new: &Registration<'_>,
-        extras @ RegistrationExtras { has_failover, service_address, .. }: RegistrationExtras<'_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<Registered, RegisterError> {
-        if let Err(refusal) = self.admit(new, extras) {
+        let Registration { has_failover, service_address, .. } = *new;
+        if let Err(refusal) = self.admit(new) {
             // A refused registration still counts as a heartbeat, so that one topic too many does not expire the
             // broker.
             self.heard(now, connection, new.broker, new.address);
@@ -236,7 +222,7 @@ impl RouteTable {
                 member.connection.max(connection)
             }
         });
-        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, extras)).is_none();
+        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new)).is_none();
         if fresh {
             tracing::info!(broker = new.broker, id = new.broker_id, address = new.address, "broker registered");
         }
@@ -251,7 +237,7 @@ impl RouteTable {
             let source = TableSource { broker_id: new.broker_id, connection, takes_sends };
             let has_same_source = !fresh && group.table_source == Some(source);
             group.table_source = (new.complete || has_same_source).then_some(source);
-            self.apply_topics(&name, (new, extras), fresh, takes_sends);
+            self.apply_topics(&name, new, fresh, takes_sends);
         }
         Ok(Registered { master, displaced, outranked_by: None })
     }
@@ -266,18 +252,18 @@ impl RouteTable {
     }
 
     /// Refuses illegal names and registrations beyond the limits, before anything is changed.
-    fn admit(&self, new: &Registration<'_>, extras: RegistrationExtras<'_>) -> Result<(), RegisterError> {
+    fn admit(&self, new: &Registration<'_>) -> Result<(), RegisterError> {
         check_names(new)?;
-        if extras.service_address.is_some_and(|address| !legal_name(address)) {
+        if new.service_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("serviceAddress"));
         }
-        if extras.outside_address.is_some_and(|address| !legal_name(address)) {
+        if new.outside_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("outsideAddress"));
         }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
         // An elected master states whether its table is complete. After a partial one, the route would show it with
         // read-only queues.
-        let is_update = new.topics.len() == 1 || extras.has_failover && new.broker_id == MASTER_ID && !new.complete;
+        let is_update = new.topics.len() == 1 || new.has_failover && new.broker_id == MASTER_ID && !new.complete;
         if !known && is_update {
             return Err(RegisterError::SingleTopicFirst);
         }
@@ -293,13 +279,7 @@ impl RouteTable {
         Ok(())
     }
 
-    fn apply_topics(
-        &mut self,
-        name: &Arc<str>,
-        (new, extras): (&Registration<'_>, RegistrationExtras<'_>),
-        fresh: bool,
-        takes_sends: bool,
-    ) {
+    fn apply_topics(&mut self, name: &Arc<str>, new: &Registration<'_>, fresh: bool, takes_sends: bool) {
         let is_master = new.broker_id == MASTER_ID;
         for (topic, queues) in new.topics {
             // One illegal topic name must not cost the broker its other routes.
@@ -313,15 +293,15 @@ impl RouteTable {
             let perm = if takes_sends { queues.perm } else { queues.perm & !PERM_WRITE };
             self.topics.accept(topic, name, Queues { perm, ..*queues }, fresh);
             self.topics.set_awaits_master(topic, name, perm != queues.perm);
-            self.topics.set_key_queues(topic, name, extras.key_queues.and_then(|lists| lists.get(topic).copied()));
+            self.topics.set_key_queues(topic, name, new.key_queues.and_then(|lists| lists.get(topic).copied()));
         }
         // Only a master removes topics: a slave's table may lag behind its master's.
         if is_master {
-            for topic in extras.removed.unwrap_or_default() {
+            for topic in new.removed.unwrap_or_default() {
                 self.topics.remove_topic(topic, Some(&BTreeSet::from([&**name])));
             }
         }
-        let counts_as_complete = self.settings.delete_topic_with_broker_registration && extras.removed.is_none();
+        let counts_as_complete = self.settings.delete_topic_with_broker_registration && new.removed.is_none();
         let complete = is_master && (new.complete || counts_as_complete);
         if complete && self.topics.count_of(name) > new.topics.len() {
             let named: BTreeSet<&str> = new.topics.iter().map(|(topic, _)| *topic).collect();
@@ -400,12 +380,12 @@ fn master_for(broker_id: i64, group: &Group) -> Option<Master> {
     Some(Master { address: master.address.clone(), ha_address: master.ha_address.clone() })
 }
 
-fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, extras: RegistrationExtras<'_>) -> Member {
+fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>) -> Member {
     Member {
         address: new.address.to_owned(),
         ha_address: new.ha_address.to_owned(),
-        service_address: extras.service_address.map(str::to_owned),
-        outside_address: extras.outside_address.map(str::to_owned),
+        service_address: new.service_address.map(str::to_owned),
+        outside_address: new.outside_address.map(str::to_owned),
         cluster: new.cluster.to_owned(),
         connection,
         last_seen: now,
@@ -429,18 +409,15 @@ mod tests {
             broker: "a",
             broker_id,
             address: &format!("host-{broker_id}"),
-            ha_address: "",
-            zone: None,
-            timeout_ms: None,
             acting_master: Some(false),
             version: DataVersion::default(),
             topics: if removed.is_some() { &[] } else { &WHOLE },
             complete: removed.is_none(),
-            filter_servers: &[],
+            removed,
+            ..Registration::default()
         };
         let connection = ConnectionId(broker_id as u64);
-        let extras = RegistrationExtras { removed, ..RegistrationExtras::default() };
-        table.register_member(Millis(0), connection, &new, extras, &mut Vec::new()).unwrap();
+        table.register(Millis(0), connection, &new, &mut Vec::new()).unwrap();
         table.has_table_of(connection, &new)
     }
 

@@ -11,7 +11,7 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{ExtFields, FieldError, Reason, Response, response};
 
 use super::kv::ORDER_TOPIC_CONFIG;
-use super::registration::{Master, RegisterError, Registered, Registration, RegistrationExtras};
+use super::registration::{Master, RegisterError, Registered, Registration};
 use super::server::json;
 use super::topics::Queues;
 use super::{Effect, NameServer};
@@ -73,6 +73,17 @@ impl NameServer {
         let table = &registered.topic_config_serialize_wrapper;
         let topics: Vec<(&str, Queues)> =
             table.topic_config_table.iter().map(|(name, topic)| (name.as_str(), queues_of(topic))).collect();
+        let lists = table.topic_config_table.iter().filter_map(|(name, topic)| {
+            let list = topic.attributes.get(key_queues::ATTRIBUTE).filter(|list| key_queues::is_valid(list))?;
+            Some((name.as_str(), list.as_str()))
+        });
+        let lists = lists.collect_map();
+        let service_address = ext.str(SERVICE_ADDRESS);
+        let outside_address = ext.str(OUTSIDE_ADDRESS);
+        let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
+        let Ok(removed) = removed.transpose() else {
+            return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
+        };
         let registration = Registration {
             cluster: &header.cluster_name,
             broker: &header.broker_name,
@@ -86,19 +97,6 @@ impl NameServer {
             topics: &topics,
             complete: ext.bool(COMPLETE_TOPIC_TABLE) == Some(true),
             filter_servers: &registered.filter_server_list,
-        };
-        let lists = table.topic_config_table.iter().filter_map(|(name, topic)| {
-            let list = topic.attributes.get(key_queues::ATTRIBUTE).filter(|list| key_queues::is_valid(list))?;
-            Some((name.as_str(), list.as_str()))
-        });
-        let lists = lists.collect_map();
-        let service_address = ext.str(SERVICE_ADDRESS);
-        let outside_address = ext.str(OUTSIDE_ADDRESS);
-        let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
-        let Ok(removed) = removed.transpose() else {
-            return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
-        };
-        let extras = RegistrationExtras {
             has_failover,
             service_address: service_address.as_deref(),
             outside_address: outside_address.as_deref(),
@@ -106,7 +104,7 @@ impl NameServer {
             removed: removed.as_deref(),
         };
         let Registered { master, displaced, outranked_by } =
-            match self.routes.register_member(now, connection, &registration, extras, effects) {
+            match self.routes.register(now, connection, &registration, effects) {
                 Ok(registered) => registered,
                 Err(error) => {
                     let reason = matches!(error, RegisterError::NameTaken { .. }).then_some(Reason::NameTaken);

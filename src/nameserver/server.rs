@@ -34,9 +34,6 @@ pub struct NameServer {
     started: Millis,
     /// The settings at startup. Those that need a restart still have these values.
     started_with: NameServerSettings,
-    has_standby_routes: bool,
-    /// The outside port, or 0 if there is none.
-    outside_port: u16,
     pins: Pins,
 }
 
@@ -54,8 +51,6 @@ impl NameServer {
             managed_groups: Vec::new(),
             started: now,
             started_with: settings,
-            has_standby_routes: false,
-            outside_port: 0,
             pins: Pins::default(),
         }
     }
@@ -64,16 +59,6 @@ impl NameServer {
     pub fn with_canaries(mut self, canaries: Canaries) -> Self {
         self.routes.canaries = canaries;
         self
-    }
-
-    /// With the setting `standbyRoutes`.
-    pub(crate) fn with_standby_routes(self, has_standby_routes: bool) -> Self {
-        NameServer { has_standby_routes, ..self }
-    }
-
-    /// With the setting `outsidePort`.
-    pub(crate) fn with_outside_port(self, outside_port: u16) -> Self {
-        NameServer { outside_port, ..self }
     }
 
     /// With the keys that each start sets, whatever a request has saved.
@@ -213,7 +198,7 @@ impl NameServer {
             return Ok(json(&route));
         }
         let epochs = String::from_utf8_lossy(&body::to_vec(&epochs)).into_owned();
-        if self.has_standby_routes {
+        if self.settings().standby_routes {
             self.routes.add_standbys(&topic, &mut route);
         }
         Ok(json(&route).with(body::route::FAILOVER_EPOCHS, epochs))
@@ -314,9 +299,9 @@ impl NameServer {
             return Response::error(response::SYSTEM_ERROR, pinned.to_string());
         }
         match self.settings().changed_by(&text) {
-            Ok((settings, _)) if self.outside_port != 0 && settings.listen_port == self.outside_port => {
+            Ok((settings, _)) if settings.outside_port != 0 && settings.listen_port == settings.outside_port => {
                 let reason = "it is this NameServer's outsidePort".to_owned();
-                let error = SetError::bad_value("listenPort", &self.outside_port.to_string(), reason);
+                let error = SetError::bad_value("listenPort", &settings.outside_port.to_string(), reason);
                 Response::error(response::SYSTEM_ERROR, error.to_string())
             }
             Ok((settings, changes)) => {

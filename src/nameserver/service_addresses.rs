@@ -72,36 +72,37 @@ impl RouteTable {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::registration::RegistrationExtras;
     use super::super::{Queues, RegisterError};
     use super::*;
     use crate::env::{ConnectionId, Millis};
 
-    const ELECTED: RegistrationExtras<'_> = RegistrationExtras {
-        has_failover: true,
-        service_address: Some("lb"),
-        outside_address: None,
-        key_queues: None,
-        removed: None,
-    };
-    const BY_HAND: RegistrationExtras<'_> = RegistrationExtras { has_failover: false, ..ELECTED };
-    const UNSET: RegistrationExtras<'_> = RegistrationExtras { service_address: None, ..ELECTED };
+    /// The fields of a registration that these tests vary.
+    #[derive(Clone, Copy, Default)]
+    pub(in crate::nameserver) struct Declared<'a> {
+        pub has_failover: bool,
+        pub service_address: Option<&'a str>,
+        pub outside_address: Option<&'a str>,
+    }
+
+    const ELECTED: Declared<'_> = Declared { has_failover: true, service_address: Some("lb"), outside_address: None };
+    const BY_HAND: Declared<'_> = Declared { has_failover: false, ..ELECTED };
+    const UNSET: Declared<'_> = Declared { service_address: None, ..ELECTED };
 
     /// Process `n` has the address `hN` and the connection `n`.
     pub(in crate::nameserver) fn register(
         table: &mut RouteTable,
         n: u64,
         place: (&str, i64),
-        extras: RegistrationExtras<'_>,
+        declared: Declared<'_>,
     ) -> Result<(), RegisterError> {
-        register_part(table, n, place, extras, true)
+        register_part(table, n, place, declared, true)
     }
 
     fn register_part(
         table: &mut RouteTable,
         n: u64,
         place: (&str, i64),
-        extras: RegistrationExtras<'_>,
+        declared: Declared<'_>,
         complete: bool,
     ) -> Result<(), RegisterError> {
         let queues = Queues { read: 4, write: 4, perm: 6, system_flag: 0 };
@@ -110,23 +111,22 @@ pub(super) mod tests {
             broker: place.0,
             broker_id: place.1,
             address: &format!("h{n}"),
-            ha_address: "",
-            zone: None,
-            timeout_ms: None,
             acting_master: Some(false),
-            version: Default::default(),
             topics: &[("T", queues), ("U", queues)],
             complete,
-            filter_servers: &[],
+            has_failover: declared.has_failover,
+            service_address: declared.service_address,
+            outside_address: declared.outside_address,
+            ..Registration::default()
         };
-        table.register_member(Millis(0), ConnectionId(n), &new, extras, &mut Vec::new()).map(drop)
+        table.register(Millis(0), ConnectionId(n), &new, &mut Vec::new()).map(drop)
     }
 
     /// Group `a`, whose master is process 0.
-    pub(in crate::nameserver) fn group(members: &[RegistrationExtras<'_>]) -> RouteTable {
+    pub(in crate::nameserver) fn group(members: &[Declared<'_>]) -> RouteTable {
         let mut table = RouteTable::new(Default::default());
-        for (n, extras) in (0..).zip(members) {
-            register(&mut table, n, ("a", n as i64), *extras).unwrap();
+        for (n, declared) in (0..).zip(members) {
+            register(&mut table, n, ("a", n as i64), *declared).unwrap();
         }
         table
     }
@@ -189,7 +189,7 @@ pub(super) mod tests {
 
     #[test]
     fn the_master_decides_between_members_that_have_an_address() {
-        let other = RegistrationExtras { service_address: Some("other"), ..ELECTED };
+        let other = Declared { service_address: Some("other"), ..ELECTED };
         assert_eq!(shown(&group(&[other, ELECTED])), "a 6 {0: other}");
         let mut table = group(&[UNSET, UNSET, ELECTED]);
         assert_eq!(shown(&table), "a 6 {0: lb}");
@@ -202,10 +202,10 @@ pub(super) mod tests {
         let mut table = group(&[ELECTED]);
         register(&mut table, 5, ("b", 0), ELECTED).unwrap();
         assert_eq!(shown(&table), "a 6 {0: h0}, b 6 {0: h5}");
-        register(&mut table, 5, ("b", 0), RegistrationExtras { service_address: Some("other"), ..ELECTED }).unwrap();
+        register(&mut table, 5, ("b", 0), Declared { service_address: Some("other"), ..ELECTED }).unwrap();
         assert_eq!(shown(&table), "a 6 {0: lb}, b 6 {0: other}");
         let long = "x".repeat(2_000);
-        let endless = RegistrationExtras { service_address: Some(&long), ..ELECTED };
+        let endless = Declared { service_address: Some(&long), ..ELECTED };
         assert_eq!(register(&mut table, 5, ("b", 0), endless), Err(RegisterError::IllegalName("serviceAddress")));
     }
 }

@@ -56,16 +56,16 @@ pub(crate) async fn assign(
     let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = body;
     let Ok(route) = routes.of(node, topic).await else { return Ok(None) };
     let queues = readable_queues(topic, &route);
-    let extra = &node.settings().extra;
+    let config = &node.settings().config;
     let broadcasts = *message_model == MessageModel::Broadcasting;
     let mode = match broadcasts || names::is_retry_topic(topic) {
         true => Mode::default(),
         false => tables.modes().get(topic, group).unwrap_or(Mode {
-            request: if extra.pops_by_default() { MessageRequestMode::Pop } else { MessageRequestMode::Pull },
-            shared_with: extra.default_pop_share_queue_num,
+            request: if config.pops_by_default() { MessageRequestMode::Pop } else { MessageRequestMode::Pull },
+            shared_with: config.default_pop_share_queue_num,
         }),
     };
-    let share = match broadcasts || !extra.server_load_balancer_enable {
+    let share = match broadcasts || !config.server_load_balancer_enable {
         true => Some(queues.into_iter().collect()),
         false => {
             let members = match mode.request {

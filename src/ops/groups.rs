@@ -88,7 +88,7 @@ pub(crate) async fn heartbeat(
 /// If `serviceAddress` gives the replica group a single address, routes list no slaves. The connection through the
 /// slave is then the client's only one, and is not marked.
 pub(crate) fn note_relayed(node: &Node, tables: &Tables, peers: &Peers, connection: ConnectionId) {
-    if !node.settings().extra.service_address.is_empty() {
+    if !node.settings().config.service_address.is_empty() {
         return;
     }
     let mut clients = tables.clients();

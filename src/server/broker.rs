@@ -17,7 +17,7 @@ use super::security;
 use super::settings::at_start;
 use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
-use crate::config::broker::{BrokerConfig, BrokerSettings, InEffect};
+use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::Backend;
 use crate::frontend::metrics::{Report, add_broker};
@@ -30,28 +30,13 @@ pub struct BrokerHandle {
 }
 
 impl BrokerHandle {
-    /// Opens and recovers the store, and serves on `address`. Returns once the broker listens and has begun to
+    /// Opens and recovers the store, and serves on `address`, where `bindAddress` replaces a wildcard. It serves gRPC
+    /// clients on `grpc`, if given, in place of `grpcServerPort`. Returns once the broker listens and has begun to
     /// register.
     ///
     /// # Errors
     /// If the broker cannot start. The error names the cause.
-    pub async fn start(env: &Env, config: BrokerConfig, address: SocketAddr) -> Result<Self> {
-        BrokerHandle::start_with(env, config.into(), address).await
-    }
-
-    /// [`BrokerHandle::start`] with all settings. A wildcard `address` is narrowed to `bindAddress`.
-    ///
-    /// # Errors
-    /// If the broker cannot start. The error names the cause.
-    pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
-        BrokerHandle::start_with_grpc(env, settings, address, None).await
-    }
-
-    /// Like [`BrokerHandle::start_with`], but serves gRPC clients on `grpc`, if given, in place of `grpcServerPort`.
-    ///
-    /// # Errors
-    /// If the broker cannot start. The error names the cause.
-    pub async fn start_with_grpc(
+    pub async fn start(
         env: &Env,
         settings: BrokerSettings,
         address: SocketAddr,
@@ -89,15 +74,15 @@ impl BrokerHandle {
         let is_segment_size_open = settings.leaves_segment_size_open();
         let (env, protection, authentication) = security::open(env, &settings).await?;
         let env = &env;
-        let BrokerSettings { config, extra, .. } = &mut settings;
-        let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
+        let config = &mut settings.config;
+        let address = config.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
         env.look_up_servers(config.name_servers().collect()).await;
         // Bind first: a port conflict is reported before any file is touched, and port 0 resolves to the port to
         // advertise. Clients that connect meanwhile wait in the backlog.
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
-        let grpc = match (grpc, SocketAddr::new(address.ip(), extra.grpc_server_port)) {
+        let grpc = match (grpc, SocketAddr::new(address.ip(), config.grpc_server_port)) {
             (None, at) if at.port() != 0 => {
                 Some(env.net.listen(at).await.with_context(|| format!("cannot listen on {at} (grpcServerPort)"))?)
             }
@@ -105,8 +90,8 @@ impl BrokerHandle {
         };
         let mut advertised = hosts.advertised(env, address);
         let failure = Published::default();
-        if extra.advertised_port != 0 {
-            advertised.set_port(extra.advertised_port);
+        if config.advertised_port != 0 {
+            advertised.set_port(config.advertised_port);
         }
         let (copy, copied_group) = standby.unzip();
         let failover =
@@ -214,7 +199,7 @@ impl BrokerHandle {
 
     /// The broker's addresses, settings and role.
     #[cfg(feature = "operations")]
-    pub(crate) fn node(&self) -> Arc<crate::actors::state::Node> {
+    pub fn node(&self) -> Arc<crate::actors::state::Node> {
         Arc::clone(&self.backend().node)
     }
 

@@ -59,7 +59,7 @@ impl Children {
             groups: files.groups,
             offsets: files.offsets,
             locks: files.locks,
-            modes: Some(files.modes),
+            modes: files.modes,
             settings: SettingsFile::new(Arc::clone(&node.env.disk), node.settings().config.settings_path()),
             registrar: self.owner.registrar.clone(),
         };

@@ -12,7 +12,6 @@ use super::store_name;
 use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::actors::settings_file::SettingsFile;
 use crate::config::broker::BrokerSettings;
-use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::pins::Pins;
 use crate::config::{properties, values};
@@ -67,14 +66,14 @@ impl Embedded {
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();
-        all.extra.expect_shared_disk();
+        all.config.expect_shared_disk();
         let saved = saved_changes(env, &all.config.settings_path())?;
         let name = store_name::kept_or(env, data, store_name::DEFAULT)?;
         let unknown = all.apply(&format!("{SMALL}{saved}brokerName={name}\n{settings}"))?;
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }
-        anyhow::ensure!(!all.extra.exports_metrics(), "settings: an embedded broker has no metrics port");
+        anyhow::ensure!(!all.config.exports_metrics(), "settings: an embedded broker has no metrics port");
         let mut pins = Pins::default();
         pins.add("the program", &["bindAddress", "listenPort", "namesrvAddr"]);
         all.pins.0 = pins.clone();
@@ -85,13 +84,11 @@ impl Embedded {
         of_nameserver.apply(&saved_changes(env, &data.join(&of_nameserver.config_store_path))?)?;
         let security = share_with_nameserver(env, &mut all, data).await?;
         let beside = Beside { pins, ..Beside::default() };
-        let no_controller = ControllerConfig::default();
         let nameserver =
-            NameServerHandle::start_beside(env, of_nameserver, &security, &no_controller, any_port, data, beside)
-                .await?;
+            NameServerHandle::start(env, of_nameserver.without_failover(), &security, any_port, data, beside).await?;
         let address = nameserver.address().to_string();
         all.config.namesrv_addr = address.clone();
-        let broker = match BrokerHandle::start_with(env, all, any_port).await {
+        let broker = match BrokerHandle::start(env, all, any_port, None).await {
             Ok(broker) => broker,
             Err(error) => {
                 nameserver.stop().await;

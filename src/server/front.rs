@@ -50,7 +50,7 @@ impl Front {
         listener: Box<dyn Listener>,
         grpc: Option<Box<dyn Listener>>,
     ) -> Result<Front> {
-        let threads = backend.node.settings().extra.session_thread_count(env.net.cores());
+        let threads = backend.node.settings().config.session_thread_count(env.net.cores());
         let threads = Arc::new(SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?);
         let grpc_address = grpc.as_ref().map(|grpc| grpc.local_addr()).transpose()?;
         let ((listener, old_clients), grpc, remoting) = match &backend.node.failover {

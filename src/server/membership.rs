@@ -52,7 +52,7 @@ pub(super) async fn resolve_role_and_stage(
     settings: &mut BrokerSettings,
 ) -> Result<(Option<MemberFile>, Option<Stage>)> {
     let config = &settings.config;
-    let has_flag = settings.extra.enable_failover;
+    let has_flag = settings.config.enable_failover;
     let root = Path::new(&config.store_path_root_dir).to_owned();
     let file = MemberFile::read(env, &root)?;
     let opening = Opening { settings, record: file.as_ref().map(MemberFile::record) };

@@ -16,7 +16,6 @@ use crate::actors::failover::Announcement;
 use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::actors::state::Node;
 use crate::config::broker::BrokerSettings;
-use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Canary, Env, spawn};
 
@@ -29,7 +28,7 @@ pub struct StoresOpening(BTreeMap<String, Announcement>);
 impl StoresOpening {
     /// Keeps each announcement until the controllers' leader has responded to a heartbeat of its broker. Call this once
     /// the node's brokers have started.
-    pub(crate) fn hand_over_to(mut self, brokers: impl Iterator<Item = Arc<Node>>) {
+    pub fn hand_over_to(mut self, brokers: impl Iterator<Item = Arc<Node>>) {
         for node in brokers {
             let Some(announcement) = self.0.remove(&node.settings().config.broker_name) else { continue };
             let Some(member) = node.member().cloned() else { continue };
@@ -42,37 +41,15 @@ impl StoresOpening {
             });
         }
     }
-
-    /// [`StoresOpening::hand_over_to`] for the simulator.
-    #[cfg(feature = "sim")]
-    pub fn hand_over(self, brokers: &[super::BrokerHandle]) {
-        self.hand_over_to(brokers.iter().map(super::BrokerHandle::node));
-    }
-}
-
-/// Starts a node's NameServer for the simulator. It also listens at the addresses `also_at`.
-///
-/// # Errors
-/// As [`NameServerHandle::start_with_controller`], or if the folder is a standby's, or its recovery was interrupted.
-#[cfg(feature = "sim")]
-pub async fn start_nameserver(
-    env: &Env,
-    settings: NameServerSettings,
-    controller: &ControllerConfig,
-    address: SocketAddr,
-    also_at: BTreeSet<std::net::IpAddr>,
-    data: &Path,
-    brokers: &[BrokerSettings],
-) -> Result<(NameServerHandle, StoresOpening)> {
-    let beside = Beside { also_at, ..Beside::default() };
-    start_nameserver_beside(env, settings, controller, address, beside, data, brokers).await
 }
 
 /// Starts the NameServer in `data`. `brokers` are the node's brokers, which start later and share its security settings.
-pub(crate) async fn start_nameserver_beside(
+///
+/// # Errors
+/// As [`NameServerHandle::start`], or if the folder is a standby's, or its recovery was interrupted.
+pub async fn start_nameserver(
     env: &Env,
     settings: NameServerSettings,
-    controller: &ControllerConfig,
     address: SocketAddr,
     beside: Beside,
     data: &Path,
@@ -82,7 +59,7 @@ pub(crate) async fn start_nameserver_beside(
     refuse_standby_folder(env, data)?;
     let mut founders = BTreeSet::new();
     let mut with_past = Vec::new();
-    for broker in brokers.iter().filter(|it| it.extra.enable_failover && !controller.peers().is_empty()) {
+    for broker in brokers.iter().filter(|it| it.config.enable_failover && !settings.peers().is_empty()) {
         let file = MemberFile::read(env, Path::new(&broker.config.store_path_root_dir))?;
         if file.as_ref().is_some_and(|file| file.record().recovery.is_some()) {
             founders.insert(broker.config.broker_name.clone());
@@ -105,6 +82,6 @@ pub(crate) async fn start_nameserver_beside(
         retired.extend(kept.map(|(name, group)| (name.to_owned(), group.clone())));
     }
     let beside = Beside { founding: Founding { founders, retired, is_prepared: false }, ..beside };
-    let nameserver = NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await?;
+    let nameserver = NameServerHandle::start(env, settings, security, address, data, beside).await?;
     Ok((nameserver, StoresOpening(announcements)))
 }

@@ -92,7 +92,7 @@ pub(super) fn refuse_unprotected_restore(env: &Env, settings: &BrokerSettings) -
 pub(super) fn find_segment_size(env: &Env, settings: &mut BrokerSettings) -> Result<()> {
     let options = store_options(&settings.config, env);
     let found =
-        segment_size::find(&env.disk, &options, settings.other_stores.0 + 1, settings.extra.new_segment_size_max);
+        segment_size::find(&env.disk, &options, settings.other_stores.0 + 1, settings.config.new_segment_size_max);
     settings.config.mapped_file_size_commit_log =
         found.context("cannot find the store's segment size; set mappedFileSizeCommitLog")?;
     Ok(())

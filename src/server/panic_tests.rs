@@ -12,9 +12,10 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::BrokerHandle;
 use super::embedded::{Embedded, SMALL};
-use crate::actors::nameserver::NameServerHandle;
+use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
+use crate::config::security::SecurityConfig;
 use crate::env::{BoxFuture, Clock, Listener, Millis, Stream, TaskScope, catch_panic, real, spawn_actor};
 use crate::net::{CallError, ConnectionHandle, ListenerHandle, ListenerOptions, NoRequests, Output, Service, connect};
 use crate::proto::remoting::{Command, Head, RawFrame};
@@ -122,8 +123,7 @@ async fn a_panic_of_the_grpc_port_fails_the_broker_which_still_stops_cleanly() {
     let mut settings = BrokerSettings::default();
     settings.config.store_path_root_dir = data.path().display().to_string();
     settings.apply(&format!("{SMALL}{SETTINGS}")).unwrap();
-    let broker =
-        BrokerHandle::start_with_grpc(&real::env(), settings, any_port(), Some(Box::new(Buggy))).await.unwrap();
+    let broker = BrokerHandle::start(&real::env(), settings, any_port(), Some(Box::new(Buggy))).await.unwrap();
     assert_eq!(in_time(broker.failed()).await, "a task has panicked: a bug");
     broker.stop(LIMIT).await.unwrap();
 }
@@ -135,7 +135,10 @@ async fn a_panic_in_its_scan_fails_the_nameserver() {
     let clock = Arc::new(BuggyClock { real: Arc::clone(&env.clock), is_armed: AtomicBool::new(false) });
     env.clock = clock.clone();
     let settings = NameServerSettings { scan_not_active_broker_interval: 100, ..NameServerSettings::default() };
-    let nameserver = NameServerHandle::start(&env, settings, any_port(), data.path()).await.unwrap();
+    let nameserver =
+        NameServerHandle::start(&env, settings, &SecurityConfig::default(), any_port(), data.path(), Beside::default())
+            .await
+            .unwrap();
     clock.is_armed.store(true, Ordering::Relaxed);
     let reason = in_time(nameserver.failed()).await;
     assert!(reason.ends_with("has panicked: a bug"), "{reason}");

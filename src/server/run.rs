@@ -121,7 +121,7 @@ impl Run {
             resume_role(env, &mut settings.config, &own).await;
         }
         let role = role_of(&mut settings.config);
-        let BrokerSettings { config, extra, .. } = &settings;
+        let config = &settings.config;
         let start = match (is_member, left_behind) {
             (false, _) => Start::Manual,
             (true, None) => Start::Member,
@@ -148,7 +148,7 @@ impl Run {
         if !role.is_slave() && !env.canary(Canary::OffsetsAboveEnd) {
             files.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
         }
-        let bucket = objects.map(|objects| Tier::new(env, &store, objects, extra.tiered_store_url.trim()));
+        let bucket = objects.map(|objects| Tier::new(env, &store, objects, config.tiered_store_url.trim()));
         protection.access.add_configured_users(&settings.access, is_new_store).await?;
         if role.is_slave() {
             PromotionRecord::of(env, config).remove().await?;
@@ -166,8 +166,8 @@ impl Run {
         if is_member {
             let standby = setup.failover.as_ref().and_then(|failover| failover.standby.clone());
             replication.ha.set_for_member(
-                extra.broker_heartbeat_interval,
-                extra.ha_max_time_slave_not_catchup,
+                config.broker_heartbeat_interval,
+                config.ha_max_time_slave_not_catchup,
                 standby,
             );
         }

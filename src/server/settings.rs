@@ -22,7 +22,7 @@ pub(super) fn at_start(env: &Env, given: &BrokerSettings) -> Result<(InEffect, O
         store_name::check(env, config)?;
     }
     let group_settings =
-        given.extra.enable_failover.then(|| GroupSettings::load_into(env, &mut in_effect)).transpose()?;
+        given.config.enable_failover.then(|| GroupSettings::load_into(env, &mut in_effect)).transpose()?;
     Ok((in_effect, group_settings))
 }
 

@@ -127,7 +127,7 @@ async fn start(root: &Path) -> BrokerHandle {
     settings.config.recall_message_enable = true;
     settings.apply(super::embedded::SMALL).unwrap();
     settings.set("diskSpaceEnoughBytes", "1").unwrap();
-    BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap()
+    BrokerHandle::start(&real::env(), settings, peer(), None).await.unwrap()
 }
 
 #[tokio::test]

@@ -15,7 +15,7 @@ use crate::store::LogWriter;
 use crate::store::tier::{Folder, Follower, Mode, Objects};
 
 fn url_of(settings: &BrokerSettings) -> Result<BucketUrl> {
-    BucketUrl::parse(&settings.extra.tiered_store_url).map_err(|why| anyhow!("tieredStoreUrl: {why}"))
+    BucketUrl::parse(&settings.config.tiered_store_url).map_err(|why| anyhow!("tieredStoreUrl: {why}"))
 }
 
 /// Opens the objects that the bucket has under this broker's name; `None` if no bucket is configured.
@@ -66,8 +66,8 @@ fn open_s3(
 ) -> Result<Arc<dyn Bucket>> {
     use crate::net::s3::{S3, S3Options, Way};
 
-    let extra = &settings.extra;
-    let bucket_len = if extra.tiered_store_path_style {
+    let config = &settings.config;
+    let bucket_len = if config.tiered_store_path_style {
         path.find('/').context("tieredStoreUrl names no bucket; if its host does, set tieredStorePathStyle=false")? + 1
     } else {
         0
@@ -77,22 +77,22 @@ fn open_s3(
         authority,
         bucket_path: path[..bucket_len].to_owned(),
         prefix: path[bucket_len..].to_owned(),
-        region: extra.tiered_store_region.trim().to_owned(),
+        region: config.tiered_store_region.trim().to_owned(),
         encryption: [
-            ("x-amz-server-side-encryption", &extra.tiered_store_encryption),
-            ("x-amz-server-side-encryption-aws-kms-key-id", &extra.tiered_store_kms_key_id),
+            ("x-amz-server-side-encryption", &config.tiered_store_encryption),
+            ("x-amz-server-side-encryption-aws-kms-key-id", &config.tiered_store_kms_key_id),
         ]
         .into_iter()
         .filter_map(|(header, value)| Some((header, non_empty(value)?)))
         .collect(),
     };
     ensure!(
-        non_empty(&extra.tiered_store_kms_key_id).is_none() || non_empty(&extra.tiered_store_encryption).is_some(),
+        non_empty(&config.tiered_store_kms_key_id).is_none() || non_empty(&config.tiered_store_encryption).is_some(),
         "tieredStoreKmsKeyId needs tieredStoreEncryption, such as aws:kms"
     );
     let way = Way {
-        trusted: non_empty(&extra.tiered_store_trust_cert_path).map(PathBuf::from),
-        proxy: non_empty(&extra.tiered_store_proxy),
+        trusted: non_empty(&config.tiered_store_trust_cert_path).map(PathBuf::from),
+        proxy: non_empty(&config.tiered_store_proxy),
     };
     Ok(Arc::new(S3::open(env, options, way, credentials_source(settings)?).map_err(anyhow::Error::msg)?))
 }
@@ -106,17 +106,17 @@ fn non_empty(value: &str) -> Option<String> {
 fn credentials_source(settings: &BrokerSettings) -> Result<crate::net::s3::Source> {
     use crate::net::s3::Source;
 
-    let extra = &settings.extra;
-    let name = extra.tiered_store_credentials_source.trim();
+    let config = &settings.config;
+    let name = config.tiered_store_credentials_source.trim();
     let needed = |key: &str, value: &str| {
         non_empty(value).with_context(|| format!("tieredStoreCredentialsSource={name} needs {key}"))
     };
     for (key, value, sources) in [
-        ("tieredStoreCredentialsFile", &extra.tiered_store_credentials_file, &["file"][..]),
-        ("tieredStoreCredentialsUrl", &extra.tiered_store_credentials_url, &["webIdentity", "container"]),
-        ("tieredStoreTokenFile", &extra.tiered_store_token_file, &["webIdentity", "container"]),
-        ("tieredStoreRoleArn", &extra.tiered_store_role_arn, &["webIdentity"]),
-        ("tieredStoreCredentialsCommand", &extra.tiered_store_credentials_command, &["process"]),
+        ("tieredStoreCredentialsFile", &config.tiered_store_credentials_file, &["file"][..]),
+        ("tieredStoreCredentialsUrl", &config.tiered_store_credentials_url, &["webIdentity", "container"]),
+        ("tieredStoreTokenFile", &config.tiered_store_token_file, &["webIdentity", "container"]),
+        ("tieredStoreRoleArn", &config.tiered_store_role_arn, &["webIdentity"]),
+        ("tieredStoreCredentialsCommand", &config.tiered_store_credentials_command, &["process"]),
     ] {
         ensure!(
             non_empty(value).is_none() || sources.contains(&name),
@@ -126,17 +126,19 @@ fn credentials_source(settings: &BrokerSettings) -> Result<crate::net::s3::Sourc
     }
     Ok(match name {
         "webIdentity" => Source::WebIdentity {
-            url: non_empty(&extra.tiered_store_credentials_url)
-                .unwrap_or_else(|| sts_url(extra.tiered_store_region.trim())),
-            role: needed("tieredStoreRoleArn", &extra.tiered_store_role_arn)?,
-            token_file: needed("tieredStoreTokenFile", &extra.tiered_store_token_file)?.into(),
+            url: non_empty(&config.tiered_store_credentials_url)
+                .unwrap_or_else(|| sts_url(config.tiered_store_region.trim())),
+            role: needed("tieredStoreRoleArn", &config.tiered_store_role_arn)?,
+            token_file: needed("tieredStoreTokenFile", &config.tiered_store_token_file)?.into(),
         },
         "container" => Source::Container {
-            url: needed("tieredStoreCredentialsUrl", &extra.tiered_store_credentials_url)?,
-            token_file: non_empty(&extra.tiered_store_token_file).map(PathBuf::from),
+            url: needed("tieredStoreCredentialsUrl", &config.tiered_store_credentials_url)?,
+            token_file: non_empty(&config.tiered_store_token_file).map(PathBuf::from),
         },
-        "process" => Source::Process(needed("tieredStoreCredentialsCommand", &extra.tiered_store_credentials_command)?),
-        _ => non_empty(&extra.tiered_store_credentials_file).map_or(Source::None, |file| Source::File(file.into())),
+        "process" => {
+            Source::Process(needed("tieredStoreCredentialsCommand", &config.tiered_store_credentials_command)?)
+        }
+        _ => non_empty(&config.tiered_store_credentials_file).map_or(Source::None, |file| Source::File(file.into())),
     })
 }
 
@@ -180,11 +182,11 @@ pub(super) async fn open_catalog(
         url = BucketUrl::Forget;
     }
     let mode = if url == BucketUrl::Forget { Mode::Forget } else { Mode::Bucket };
-    store.tier.start(mode, settings.extra.tiered_store_cache_bytes);
+    store.tier.start(mode, settings.config.tiered_store_cache_bytes);
     follower.follow(&store, is_master)?;
     follower.publish(&store, is_master, mode == Mode::Bucket);
     if follower.is_empty()
-        && !settings.extra.tiered_store_read_only
+        && !settings.config.tiered_store_read_only
         && let BucketUrl::Folder(folder) = &url
     {
         env.disk
@@ -194,7 +196,7 @@ pub(super) async fn open_catalog(
             let _ = env.disk.sync_dir(parent).await;
         }
     }
-    if !settings.extra.tiered_store_read_only
+    if !settings.config.tiered_store_read_only
         && let BucketUrl::Folder(folder) = &url
         && let Err(error) = env.disk.close_dir(folder)
         && error.kind() != std::io::ErrorKind::NotFound

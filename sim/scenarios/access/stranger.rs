@@ -28,7 +28,7 @@ pub(super) fn start(stage: &Stage) {
     settings.config.namesrv_addr.clear();
     stage.world.spawn(node, async move {
         let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
-        let broker = match BrokerHandle::start_with(&world.env(node), settings, address).await {
+        let broker = match BrokerHandle::start(&world.env(node), settings, address, None).await {
             Ok(broker) => broker,
             Err(error) => return world.violated(Violation::new("a broker starts", format!("{error:#}"))),
         };

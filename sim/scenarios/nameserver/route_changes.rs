@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{FutureExt, join};
+use metaq::config::broker::BrokerSettings;
 use metaq::nameserver::ORDER_TOPIC_CONFIG;
 use metaq::proto::body::{DataVersion, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper, from_slice, to_vec};
 use metaq::proto::message::system::{AUTO_CREATE_TOPIC, SELF_TEST_TOPIC};
@@ -241,7 +242,9 @@ impl Changes {
     /// The response to a changed setting does not wait for the NameServers.
     async fn set(&mut self, broker: usize, key: &str, value: impl ToString) -> Verdict {
         let value = value.to_string();
-        self.told[broker].config.set(key, &value).expect("the setting exists");
+        let mut settings = BrokerSettings::from(self.told[broker].config.clone());
+        settings.set(key, &value).expect("the setting exists");
+        self.told[broker].config = settings.config;
         let change = requests::configure(format!("{key}={value}\n"));
         self.expect(broker, change, SUCCESS).await?;
         self.cluster.world.sleep(MOMENT).await;

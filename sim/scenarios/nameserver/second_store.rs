@@ -70,7 +70,7 @@ fn start_second(cluster: &Cluster) -> NodeId {
     let settings = cluster.settings_of(0);
     let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
     cluster.world.spawn(node, async move {
-        match BrokerHandle::start_with(&world.env(node), settings, address).await {
+        match BrokerHandle::start(&world.env(node), settings, address, None).await {
             Ok(_running) => pending().await,
             Err(error) => world.violated(Violation::new("a broker starts", format!("{error:#}"))),
         }

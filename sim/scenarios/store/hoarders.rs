@@ -47,12 +47,12 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let mut random = world.random("hoarders");
     let mut settings = BrokerSettings::from(plan.config().expect("a plan has good settings"));
     settings.config.store_path_root_dir = STORE.to_owned();
-    settings.extra.unwritten_bytes_per_broker = *random.pick(&[16 << 10, 256 << 10]);
-    settings.extra.stalled_connection_millis = STALL_PERIOD.as_millis() as u64;
+    settings.config.unwritten_bytes_per_broker = *random.pick(&[16 << 10, 256 << 10]);
+    settings.config.stalled_connection_millis = STALL_PERIOD.as_millis() as u64;
     let [server, client, peers] = ["server", "client", "hoarders"].map(|name| world.add_node(name));
     let env = world.env(server);
     let address = SocketAddr::new(world.ip(server).into(), BROKER_PORT);
-    let started = world.spawn(server, async move { BrokerHandle::start_with(&env, settings, address).await });
+    let started = world.spawn(server, async move { BrokerHandle::start(&env, settings, address, None).await });
     let _broker =
         started.await.expect("nobody kills it").map_err(|error| Violation::new(SERVED, format!("{error:#}")))?;
 

@@ -8,10 +8,9 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, select};
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::client::ClientOptions;
 use metaq::config::broker::BrokerSettings;
-use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 use metaq::server::BrokerHandle;
 use metaq::server::HealthProbe;
@@ -114,19 +113,18 @@ impl Hosts {
     }
 
     async fn serve_names(self, node: NodeId) -> anyhow::Result<()> {
-        let mut controller = ControllerConfig::default();
-        controller.set("controllerPeers", &self.nameservers())?;
+        let mut settings = self.plan.nameserver_config()?;
+        settings.set("controllerPeers", &self.nameservers())?;
         for (key, value) in self.plan.failover.iter().flat_map(|layout| &layout.controllers) {
-            controller.set(key, value)?;
+            settings.set(key, value)?;
         }
         let mut secured = BrokerSettings::default();
         security::apply(&self.world, node, &mut secured)?;
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
-        let (env, settings, data) =
-            (self.env(node, "controller"), self.plan.nameserver_config()?, Path::new("/data/nameserver"));
+        let env = self.env(node, "controller");
+        let data = Path::new("/data/nameserver");
         let _running =
-            NameServerHandle::start_with_controller(&env, settings, &secured.security, &controller, address, data)
-                .await?;
+            NameServerHandle::start(&env, settings, &secured.security, address, data, Beside::default()).await?;
         std::future::pending().await
     }
 
@@ -138,7 +136,7 @@ impl Hosts {
             let runs = move |wanted: DesiredState| wanted.runs && wanted.stopped_at != Some(node);
             let generation = self.until(&env, group, runs).await.generation;
             let address = self.address(node, group);
-            let member = BrokerHandle::start_with(&env, self.settings(node, group, generation)?, address).await?;
+            let member = BrokerHandle::start(&env, self.settings(node, group, generation)?, address, None).await?;
             self.probes.lock().expect("no holder panics").insert((node, group), member.health_probe());
             let is_over = move |wanted: DesiredState| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {

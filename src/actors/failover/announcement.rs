@@ -13,8 +13,8 @@ pub(crate) struct Announcement(Arc<Links>);
 
 impl Announcement {
     pub(crate) fn start(env: &Env, settings: &BrokerSettings) -> Announcement {
-        let BrokerSettings { config, extra, .. } = settings;
-        let links = Links::new(env, settings.controllers(), Duration::from_millis(extra.broker_heartbeat_interval));
+        let config = &settings.config;
+        let links = Links::new(env, settings.controllers(), Duration::from_millis(config.broker_heartbeat_interval));
         let host = Some(config.broker_ip1.clone()).filter(|host| !host.is_empty());
         let address = format!("{}:{}", host.unwrap_or_else(|| env.net.own_address().to_string()), config.listen_port);
         let name = config.broker_name.clone();

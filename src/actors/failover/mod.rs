@@ -88,7 +88,7 @@ impl Failover {
         standby: Option<Arc<StandbyCopy>>,
     ) -> Failover {
         let controllers = if standby.is_some() { Vec::new() } else { settings.controllers() };
-        let interval = Duration::from_millis(settings.extra.broker_heartbeat_interval);
+        let interval = Duration::from_millis(settings.config.broker_heartbeat_interval);
         Failover(Arc::new(Inner {
             name: settings.config.broker_name.clone(),
             standing: Default::default(),

@@ -28,7 +28,6 @@ use self::shedder::Shedder;
 use super::controller::{ControllerHandle, Observer, Options, Setup};
 use super::security::{Security, Site};
 use crate::broker::flow::Permit;
-use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::pins::Pins;
 use crate::config::security::SecurityConfig;
@@ -61,84 +60,37 @@ pub struct NameServerHandle {
 
 /// What else runs in a NameServer's process, as far as it has to know.
 #[derive(Default)]
-pub(crate) struct Beside {
-    pub founding: super::controller::Founding,
+pub struct Beside {
+    pub(crate) founding: super::controller::Founding,
+    /// Reports the controller's events to the simulator's checkers.
     pub observer: Option<Observer>,
     /// In a standby's process, the NameServer tells only this, and refuses all other requests.
-    pub standby: Option<StandbySource>,
+    pub(crate) standby: Option<StandbySource>,
     /// Further addresses at which the main port listens.
-    pub also_at: BTreeSet<IpAddr>,
+    pub(crate) also_at: BTreeSet<IpAddr>,
     /// The settings that the process's flags and variables set.
-    pub pins: Pins,
+    pub(crate) pins: Pins,
 }
 
 /// Gives a standby's present status.
 pub(crate) type StandbySource = Arc<dyn Fn() -> StandbyStatus + Send + Sync>;
 
 impl NameServerHandle {
-    /// Starts a NameServer that listens on `address` and keeps its KV config below `data`.
+    /// Starts a NameServer that listens on `address` and keeps its KV config below `data`. If the settings name peers,
+    /// it runs a controller with its files in `controller/` below `data`. The start does not wait for the peers.
     ///
     /// # Errors
-    /// If the address is taken, or the KV config cannot be read or is in use by another NameServer.
-    pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
-        NameServerHandle::start_with(env, settings, &SecurityConfig::default(), address, data).await
-    }
-
-    /// [`NameServerHandle::start`] with settings for TLS and inner credentials.
-    ///
-    /// # Errors
-    /// As [`NameServerHandle::start`], or if a file named in `security` cannot be used.
-    pub async fn start_with(
+    /// If the address is taken, the controller's settings are invalid, or a file cannot be used or is in use by another
+    /// NameServer.
+    pub async fn start(
         env: &Env,
         settings: NameServerSettings,
         security: &SecurityConfig,
-        address: SocketAddr,
-        data: &Path,
-    ) -> Result<Self> {
-        let controller = ControllerConfig::default();
-        NameServerHandle::start_with_controller(env, settings, security, &controller, address, data).await
-    }
-
-    /// [`NameServerHandle::start_with`] with settings for automatic failover. If they name peers, the NameServer runs a
-    /// controller with its files in `controller/` below `data`. The start does not wait for the peers.
-    ///
-    /// # Errors
-    /// As [`NameServerHandle::start_with`], or if the controller's settings are invalid or its folder cannot be used.
-    pub async fn start_with_controller(
-        env: &Env,
-        settings: NameServerSettings,
-        security: &SecurityConfig,
-        controller: &ControllerConfig,
-        address: SocketAddr,
-        data: &Path,
-    ) -> Result<Self> {
-        NameServerHandle::start_beside(env, settings, security, controller, address, data, Beside::default()).await
-    }
-
-    /// [`NameServerHandle::start_with_controller`] for the simulator's checkers.
-    pub async fn start_observed(
-        env: &Env,
-        settings: NameServerSettings,
-        security: &SecurityConfig,
-        controller: &ControllerConfig,
-        address: SocketAddr,
-        data: &Path,
-        observer: Observer,
-    ) -> Result<Self> {
-        let beside = Beside { observer: Some(observer), ..Beside::default() };
-        NameServerHandle::start_beside(env, settings, security, controller, address, data, beside).await
-    }
-
-    pub(crate) async fn start_beside(
-        env: &Env,
-        settings: NameServerSettings,
-        security: &SecurityConfig,
-        controller: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
         beside: Beside,
     ) -> Result<Self> {
-        let launch = Box::pin(NameServerHandle::launch(env, settings, security, controller, address, data, beside));
+        let launch = Box::pin(NameServerHandle::launch(env, settings, security, address, data, beside));
         TaskScope::nested().run(&*env.clock, launch).await?
     }
 
@@ -146,12 +98,11 @@ impl NameServerHandle {
         env: &Env,
         settings: NameServerSettings,
         security: &SecurityConfig,
-        config: &ControllerConfig,
         address: SocketAddr,
         data: &Path,
         Beside { founding, observer, standby, also_at, pins }: Beside,
     ) -> Result<Self> {
-        config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
+        settings.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (settings, warnings) = settings.in_effect();
         for warning in warnings {
             tracing::warn!("{warning}");
@@ -159,18 +110,14 @@ impl NameServerHandle {
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
-        let ports = Ports::bind(env, address, &also_at, config.outside_port).await?;
+        let ports = Ports::bind(env, address, &also_at, settings.outside_port).await?;
         // GET_NAMESRV_CONFIG reports the address in use.
         let bound = ports.inside.local_addr()?;
         let settings =
             NameServerSettings { bind_address: bound.ip().to_string(), listen_port: bound.port(), ..settings };
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval);
-        let rules = NameServer::new(settings, kv, now(env))
-            .with_canaries(env.canaries())
-            .with_pins(pins)
-            .with_outside_port(config.outside_port)
-            .with_standby_routes(config.standby_routes);
-        let peers = config.peers();
+        let closes_clients = settings.close_clients_beside_master;
+        let peers = settings.peers();
         let mut controller = None;
         if !peers.is_empty() {
             let setup = Setup {
@@ -182,13 +129,13 @@ impl NameServerHandle {
                 observer,
             };
             let options = Options {
-                timeout_ms: config.controller_heart_beat_timeout_mills,
-                spreads_masters: config.spread_masters,
+                timeout_ms: settings.controller_heart_beat_timeout_mills,
+                spreads_masters: settings.spread_masters,
                 has_inner_credentials: !security.members.get().is_empty(),
             };
             controller = Some(ControllerHandle::start(setup, options).await?);
         }
-        let more_settings = if *config == ControllerConfig::default() { String::new() } else { config.to_properties() };
+        let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries()).with_pins(pins);
         let expiry = Arc::clone(security.entrance.expiry());
         let arguments = Arguments {
             id: new_id(env, bound),
@@ -196,13 +143,12 @@ impl NameServerHandle {
             rules,
             files,
             scan_every,
-            more_settings,
             expiry,
             has_outside_port: ports.outside.is_some(),
             controller: controller.clone(),
         };
         let actor = spawn_actor(NameServerActor, arguments, None).await?;
-        let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
+        let shedder = Shedder::start(env, controller.clone(), closes_clients);
         let service =
             NameServerService::new(actor.clone(), controller.clone(), shedder, &security).of_standby(standby.clone());
         let ports = match ports.serve(env, service).await {
@@ -348,7 +294,6 @@ struct Arguments {
     rules: NameServer,
     files: Files,
     scan_every: Duration,
-    more_settings: String,
     expiry: Arc<Expiry>,
     has_outside_port: bool,
     controller: Option<ControllerHandle>,
@@ -364,8 +309,6 @@ struct State {
     /// Requests that change a file and wait for their turn. The budget of request bytes in flight bounds the queue.
     waiting: VecDeque<Request>,
     connections: BTreeMap<ConnectionId, ConnectionHandle>,
-    /// The [`ControllerConfig`] as a properties text, unless it is the default.
-    more_settings: String,
     expiry: Arc<Expiry>,
     has_outside_port: bool,
     client_sides: ClientSides,
@@ -382,8 +325,7 @@ impl Actor for NameServerActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { id, env, rules, files, scan_every, more_settings, expiry, has_outside_port, controller } =
-            arguments;
+        let Arguments { id, env, rules, files, scan_every, expiry, has_outside_port, controller } = arguments;
         myself.send_interval(scan_every, || NameServerMessage::Scan);
         Ok(State {
             id,
@@ -392,7 +334,6 @@ impl Actor for NameServerActor {
             files: Some(files),
             waiting: VecDeque::new(),
             connections: BTreeMap::new(),
-            more_settings,
             expiry,
             has_outside_port,
             client_sides: ClientSides::default(),
@@ -450,7 +391,7 @@ impl State {
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
                 }
-                response.with_body(self.rules.settings().to_properties() + &self.more_settings)
+                response.with_body(self.rules.settings().to_properties())
             }
             Ok(head) => {
                 let names_template = || head.ext.str("topic").is_some_and(|topic| topic == AUTO_CREATE_TOPIC);

@@ -52,7 +52,7 @@ impl Log {
                 (self.node.incarnation << 32) + u64::from(self.changes.appended.fetch_add(1, Ordering::Relaxed));
         }
         let queue_id = if is_by_ordinary_user { USERS } else { ADMINISTRATORS };
-        let is_on = self.node.settings().extra.changes_reserved_time > 0;
+        let is_on = self.node.settings().config.changes_reserved_time > 0;
         let batch = (is_on && self.node.role.takes_writes() && !changes.is_empty())
             .then(|| self.batch_of(queue_id, changes.iter()).ok())
             .flatten();
@@ -98,7 +98,7 @@ impl Log {
 
     /// Reads the newly confirmed change records into the history, and returns it locked.
     fn read_changes(&self) -> Result<MutexGuard<'_, [Read; 2]>, StoreError> {
-        let hours = self.node.settings().extra.changes_reserved_time;
+        let hours = self.node.settings().config.changes_reserved_time;
         let since = self.node.env.expiry_time().plus(-i64::from(hours) * HOUR_MS);
         let mut all = lock(&self.changes.read);
         for (queue_id, Read { next, history }) in (0..).zip(&mut *all) {

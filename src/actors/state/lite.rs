@@ -76,7 +76,7 @@ fn over(log: &Log, tables: &Tables) -> Vec<(u64, u64)> {
     let env = &log.node.env;
     let now = env.expiry_time();
     let log_min = log.store.min().0;
-    let at_least_ms = if env.canary(Canary::LiteEndsEarly) { 0 } else { log.node.settings().extra.min_lite_t_tl };
+    let at_least_ms = if env.canary(Canary::LiteEndsEarly) { 0 } else { log.node.settings().config.min_lite_t_tl };
     let mut idle_ms = BTreeMap::new();
     let mut is_over = |incarnation: &&IncarnationView| {
         let of_parent = || idle_ms_max(tables.topic_directory.get(&incarnation.parent)?.config(), at_least_ms);

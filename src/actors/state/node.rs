@@ -132,7 +132,7 @@ impl Node {
     #[cfg(feature = "operations")]
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
-        if !checker.from.is_loopback() && !self.settings().extra.service_address.is_empty() {
+        if !checker.from.is_loopback() && !self.settings().config.service_address.is_empty() {
             super::lock(&self.balancer_checks).on_check(checker, self.now());
         }
     }
@@ -172,7 +172,7 @@ impl Node {
         if !self.moves_by_request() {
             return as_written(&config.broker_ip1, self.advertised);
         }
-        let port = match settings.stored.extra.advertised_port {
+        let port = match settings.stored.config.advertised_port {
             0 if [0, config.listen_port].contains(&stored.listen_port) => self.listen_port,
             // Advertise a changed `listenPort` at once, as Apache's broker does. Testcontainers sets the mapped port
             // this way.

@@ -39,7 +39,7 @@ impl Deref for Settings {
 impl Settings {
     /// Whether clients come through a load balancer whose address the broker takes for theirs.
     pub(crate) fn hides_client_addresses(&self) -> bool {
-        !self.extra.service_address.is_empty() && self.security.proxy_protocol_addresses.is_empty()
+        !self.config.service_address.is_empty() && self.security.proxy_protocol_addresses.is_empty()
     }
 
     /// Builds the snapshot, deriving the rules for sends and pulls from the settings, the advertised address and the

@@ -405,14 +405,10 @@ impl GroupTable {
         self.version
     }
 
-    /// At a slave, merges in the master's groups, and returns the names of those removed. `anew` means that the master
-    /// is a different process than at the last call; see [`metadata_sync`](super::metadata_sync).
-    pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
-        self.follow_stored(master.into(), anew, out)
-    }
-
-    /// Like [`GroupTable::follow`], including each group's history: its start positions and idle time.
-    pub(crate) fn follow_stored(&mut self, master: StoredGroups, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
+    /// At a slave, merges in the master's groups with their histories, and returns the names of those removed. `anew`
+    /// means that the master is a different process than at the last call; see
+    /// [`metadata_sync`](super::metadata_sync).
+    pub(crate) fn follow(&mut self, master: StoredGroups, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
         let data_version = master.data_version;
         let mut new = Table::new();
         let mut starts = Vec::new();
@@ -458,13 +454,6 @@ impl GroupTable {
         self.stored_of(self.groups.values())
     }
 
-    /// One page of the snapshot, and the key to continue after, unless it is the last page; see
-    /// [`pages`](crate::proto::pages).
-    pub fn page(&self, after: Option<&str>, bytes: usize) -> (SubscriptionGroupWrapper, Option<String>) {
-        let (page, next) = self.stored_page(after, bytes);
-        (page.without_history(), next)
-    }
-
     /// One of RocketMQ's pages of the snapshot, and the number of all groups.
     pub(crate) fn numbered_page(&self, page: NumberedPage) -> (SubscriptionGroupWrapper, usize) {
         let rows = page.rows_of(self.groups.values(), |group| group.name.len() + self.row_bytes(group));
@@ -477,8 +466,9 @@ impl GroupTable {
         names.take_while(|name| last.is_none_or(|last| &***name <= last)).cloned().collect()
     }
 
-    /// Like [`GroupTable::page`], including the groups' histories.
-    pub(crate) fn stored_page(&self, after: Option<&str>, bytes: usize) -> (StoredGroups, Option<String>) {
+    /// One page of the table with the groups' histories, and the key to continue after, unless it is the last page; see
+    /// [`pages`](crate::proto::pages).
+    pub(crate) fn page(&self, after: Option<&str>, bytes: usize) -> (StoredGroups, Option<String>) {
         self.page_from(&self.groups, after, bytes)
     }
 
@@ -492,7 +482,7 @@ impl GroupTable {
         declared.map(|(name, group)| (name.clone(), group.clone())).collect()
     }
 
-    /// Like [`GroupTable::stored_page`], but pages through `groups`, a subset of the table.
+    /// Like [`GroupTable::page`], but pages through `groups`, a subset of the table.
     pub(crate) fn page_from(
         &self,
         groups: &Table<GroupView>,
@@ -652,18 +642,18 @@ mod tests {
         master.find_or_create("g", WALL, &mut out);
         master.set_readable("g", "t", Some(false), WALL, &mut out).unwrap();
         out.clear();
-        slave.follow(master.snapshot(), true, &mut out);
+        slave.follow(master.snapshot().into(), true, &mut out);
         assert_eq!(out, [Effect::PersistGroups]);
         assert_eq!(slave.snapshot(), master.snapshot());
         slave.find_or_create("here", WALL, &mut out);
         master.delete("g", false, WALL, &mut out);
-        slave.follow(master.snapshot(), false, &mut out);
+        slave.follow(master.snapshot().into(), false, &mut out);
         assert!(slave.directory().get("g").is_none() && slave.get("here").is_some());
         assert_eq!(slave.version, master.version);
 
         slave.promote();
         slave.set_state_version(master.version.state_version);
-        slave.follow(master.snapshot(), true, &mut out);
+        slave.follow(master.snapshot().into(), true, &mut out);
         assert_eq!(slave.snapshot(), master.snapshot(), "also after its own promotion has failed");
     }
 

@@ -86,7 +86,7 @@ mod tests {
         let mut copy = StoredGroups { data_version: master.version(), ..StoredGroups::default() };
         let mut after = None;
         loop {
-            let (page, next) = master.stored_page(after.as_deref(), PAGE_BYTES);
+            let (page, next) = master.page(after.as_deref(), PAGE_BYTES);
             assert!(page.subscription_group_table.keys().filter(|name| name.starts_with("shop")).count() <= 1);
             copy.append(page);
             let Some(key) = next else { break };

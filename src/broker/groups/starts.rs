@@ -231,7 +231,7 @@ mod tests {
         let mut table = table_with(&["a"], 9);
         table.set_readable("g", "a", Some(false), WALL, out).unwrap();
         let mut slave = table_with(&["old"], 9).with_role(Role::slave(1));
-        slave.follow_stored(table.stored(), true, out);
+        slave.follow(table.stored(), true, out);
         assert_eq!([topics(&table), topics(&slave)], [["a"], ["a"]]);
 
         table.delete("g", false, WALL, out);
@@ -261,12 +261,12 @@ mod tests {
         for change in changes {
             let mut master = table_with(&["a"], 9);
             let mut slave = table_with(&[], 9).with_role(Role::slave(1));
-            slave.follow_stored(master.stored(), true, &mut Vec::new());
+            slave.follow(master.stored(), true, &mut Vec::new());
             change(&mut master, &mut slave);
 
             let seen = slave.recent_changes().count();
             let mut out = Vec::new();
-            slave.follow_stored(master.stored(), true, &mut out);
+            slave.follow(master.stored(), true, &mut out);
             assert_eq!(slave.stored(), master.stored());
             assert_eq!(out, [Effect::PersistGroups]);
             assert!(slave.recent_changes().count() > seen, "an incremental save includes the change");

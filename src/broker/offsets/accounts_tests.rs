@@ -102,7 +102,7 @@ fn missed(table: &OffsetTable) -> Vec<Range<i64>> {
 
 /// The offsets and accounts that are saved and copied, without the data version.
 fn stored(table: &mut OffsetTable) -> StoredOffsets {
-    let (mut page, _) = table.stored_page(None, usize::MAX, WALL, true);
+    let (mut page, _) = table.page(None, usize::MAX, WALL, true);
     page.offsets.data_version = None;
     page
 }
@@ -167,7 +167,7 @@ fn accounts_count_towards_the_size_of_a_page() {
             table.add_miss(group, &key(QUEUE), Miss::new(from..from + 1, Seek, WALL), &mut Vec::new());
         }
     }
-    let (page, next) = table.stored_page(None, 1_000, WALL, true);
+    let (page, next) = table.page(None, 1_000, WALL, true);
     assert_eq!((page.accounts.len(), next.as_deref()), (1, Some("t@g")));
 }
 

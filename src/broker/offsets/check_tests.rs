@@ -111,7 +111,7 @@ impl Master {
     }
 
     fn file(&mut self) -> Vec<u8> {
-        self.table.stored_page(None, usize::MAX, Millis(WALL), true).0.print()
+        self.table.page(None, usize::MAX, Millis(WALL), true).0.print()
     }
 
     /// Starts again from `file`, with a queue that ends at `end`.

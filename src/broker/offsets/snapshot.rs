@@ -136,14 +136,9 @@ impl OffsetTable {
 
     /// A page of the snapshot, of about `bytes`, after the key `after`. Also returns the key to continue after, unless
     /// it is the last page; see [`pages`](crate::proto::pages). A page has no `group_topic_map`.
-    pub fn page(&mut self, after: Option<&str>, bytes: usize, wall: Millis) -> (Wrapper, Option<String>) {
-        let (page, next) = self.stored_page(after, bytes, wall, false);
-        (page.offsets, next)
-    }
-
-    /// Like [`OffsetTable::page`], optionally with the accounts. Without them, provisional positions are left out: a
-    /// slave of release 0.6.0 would take them for commits.
-    pub(crate) fn stored_page(
+    ///
+    /// Without the accounts, provisional positions are left out: a slave of release 0.6.0 would take them for commits.
+    pub(crate) fn page(
         &mut self,
         after: Option<&str>,
         bytes: usize,
@@ -281,8 +276,8 @@ mod tests {
         let mut pages = Vec::new();
         let mut after = None;
         loop {
-            let (page, next) = table.page(after.as_deref(), bytes, Millis(0));
-            pages.push(page);
+            let (page, next) = table.page(after.as_deref(), bytes, Millis(0), false);
+            pages.push(page.offsets);
             after = next;
             if after.is_none() {
                 return pages;
@@ -319,8 +314,8 @@ mod tests {
         for group in ["g", "i"] {
             table.reset(group, ("t", 0), 7, &mut Vec::new());
         }
-        let (page, next) = table.page(Some("t@h"), 1, Millis(0));
-        assert_eq!((page.reset_table.keys().next().map(String::as_str), next), (Some("t@i"), None));
+        let (page, next) = table.page(Some("t@h"), 1, Millis(0), false);
+        assert_eq!((page.offsets.reset_table.keys().next().map(String::as_str), next), (Some("t@i"), None));
     }
 
     #[test]

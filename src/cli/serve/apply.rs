@@ -68,7 +68,7 @@ impl ApplyAtStart {
             );
             let Err(error) = async { plan.await?.plan.apply.await }.await else { break Ok(()) };
             match failure::kind(&error) {
-                Kind::Unreachable if settings.extra.enable_failover => retry.reset(),
+                Kind::Unreachable if settings.config.enable_failover => retry.reset(),
                 Kind::Usage => break Err(error),
                 _ if retry.is_over() => break Err(error),
                 _ => {}

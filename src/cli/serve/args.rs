@@ -4,7 +4,29 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::addresses::{AddressArgs, OutsidePortArgs};
+use super::apply::ApplyAtStart;
+use super::grpc::GrpcArgs;
+use super::peers::PeersArgs;
+use super::secure::SecureArgs;
 use crate::cli::commands::broker::BrokerCommand;
+use crate::cli::support::output::LogArgs;
+use crate::config::group_layout::GROUPS_MAX;
+use crate::http::HttpArgs;
+
+/// The flags of `up` that conflict with `--standby`: those about clients, or about which brokers to run.
+const NOT_WITH_STANDBY: [&str; 10] = [
+    "slaves",
+    "groups",
+    "temporary",
+    "secure",
+    "apply",
+    "advertise",
+    "service_address",
+    "outside_address",
+    "outside_port",
+    "grpc",
+];
 
 /// Arguments of `metaq up`.
 #[derive(Debug, Args)]
@@ -29,6 +51,34 @@ pub struct UpArgs {
     /// Print the first broker's settings, and exit with an error if a start would refuse them
     #[arg(short = 'p', long)]
     pub print: bool,
+    /// For tests: use ASYNC_FLUSH and small files in a new folder in TMPDIR, and remove it at the end
+    #[arg(long, conflicts_with_all = ["data", "peers"])]
+    pub temporary: bool,
+    #[command(flatten)]
+    pub peers: PeersArgs,
+    /// Copy every replica group of the cluster at --peers, and serve no client. The cluster calls this standby NAME
+    /// (default: this machine's name)
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "", conflicts_with_all = NOT_WITH_STANDBY)]
+    pub standby: Option<String>,
+    /// Replica groups to run a member of: broker-a, broker-b and so on. Group N listens on the broker's port + 100 × (N - 1),
+    /// and keeps its data in `group-N` in the data directory
+    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with = "slaves")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
+    pub groups: u16,
+    #[command(flatten)]
+    pub secure: SecureArgs,
+    #[command(flatten)]
+    pub apply: ApplyAtStart,
+    #[command(flatten)]
+    pub addresses: AddressArgs,
+    #[command(flatten)]
+    pub outside: OutsidePortArgs,
+    #[command(flatten)]
+    pub grpc: GrpcArgs,
+    #[command(flatten)]
+    pub http: HttpArgs,
+    #[command(flatten)]
+    pub log: LogArgs,
 }
 
 /// Arguments of `metaq nameserver`.
@@ -49,6 +99,18 @@ pub struct NameserverArgs {
     /// Print all settings with their values, and exit with an error if a start would refuse them
     #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
+    #[command(flatten)]
+    pub outside: OutsidePortArgs,
+    #[command(flatten)]
+    pub peers: PeersArgs,
+    /// Require TLS, and credentials for changes, with the files that `metaq secure` made for this host. The data
+    /// directory remembers the folder
+    #[arg(long, value_name = "DIR")]
+    pub secure_dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub http: HttpArgs,
+    #[command(flatten)]
+    pub log: LogArgs,
 }
 
 /// Arguments of `metaq broker`.
@@ -79,4 +141,22 @@ pub struct BrokerArgs {
     /// Print all settings with their values, and exit with an error if a start would refuse them
     #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
+    /// Let the controllers elect the master among the brokers of this brokerName. The NameServers need --peers. Sets
+    /// enableFailover
+    #[arg(long)]
+    pub failover: bool,
+    /// As with Apache's `mqbroker`: serve gRPC clients, on port 8081 unless --grpc or grpcServerPort names another
+    #[arg(long)]
+    pub enable_proxy: bool,
+    /// Require TLS and credentials, with the files that `metaq secure` made for this host. The store remembers the folder
+    #[arg(long, value_name = "DIR")]
+    pub secure_dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub addresses: AddressArgs,
+    #[command(flatten)]
+    pub grpc: GrpcArgs,
+    #[command(flatten)]
+    pub http: HttpArgs,
+    #[command(flatten)]
+    pub log: LogArgs,
 }

@@ -11,7 +11,7 @@ use super::supervision::stop_needed;
 use crate::admin::Failure;
 use crate::cli::support::environment;
 use crate::cli::support::login::{Login, LoginArgs};
-use crate::cli::support::output::{say, tell, write_talk};
+use crate::cli::support::output::{LogArgs, say, tell, write_talk};
 use crate::config::security::SecurityConfig;
 use crate::env::real;
 use crate::http::{DEFAULT_ADDRESS, Host, Http, HttpArgs, Protection};
@@ -31,10 +31,13 @@ pub struct ConsoleArgs {
     http: HttpArgs,
     #[command(flatten)]
     login: LoginArgs,
+    #[command(flatten)]
+    log: LogArgs,
 }
 
 /// Runs `metaq console`.
-pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) -> Result<ExitCode> {
+pub fn run(ConsoleArgs { http_cert, http_key, mut http, login, log }: ConsoleArgs) -> Result<ExitCode> {
+    log.apply();
     if http.http.get_or_insert_with(|| DEFAULT_ADDRESS.to_owned()) == "off" {
         return Err(Failure::usage("`--http off` leaves the console nothing to do").into());
     }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use clap::Args;
 use futures::channel::oneshot;
 use futures::future::{Either, join_all, select};
 use futures::lock::{Mutex, OwnedMutexGuard};
@@ -28,15 +27,6 @@ use crate::server::{BrokerHandle, Watched};
 
 /// The port offset from one replica group to the next.
 const PORTS_BETWEEN: u16 = 100;
-
-#[derive(Clone, Debug, Args)]
-pub struct GroupsArgs {
-    /// Replica groups to run a member of: broker-a, broker-b and so on. Group N listens on the broker's port + 100 × (N - 1),
-    /// and keeps its data in `group-N` in the data directory
-    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with = "slaves")]
-    #[arg(value_parser = clap::value_parser!(u16).range(1..=i64::from(GROUPS_MAX)))]
-    pub groups: u16,
-}
 
 /// The settings that must differ for each replica group after the first, as `key=value`. They override `--set`.
 pub fn own_settings(first: &BrokerSettings, data: &Path, group: u16) -> Vec<String> {
@@ -65,12 +55,12 @@ pub fn place(settings: &mut BrokerSettings, first: &BrokerSettings, group: u16) 
     };
     settings.config.broker_ip1.clone_from(&first.config.broker_ip1);
     settings.config.listen_port = shifted(first.config.listen_port)?;
-    settings.extra.advertised_port = shifted(first.extra.advertised_port)?;
-    settings.extra.grpc_server_port = 0;
+    settings.config.advertised_port = shifted(first.config.advertised_port)?;
+    settings.config.grpc_server_port = 0;
     settings.pins.0.add("--groups", &["advertisedPort", "brokerIP1", "grpcServerPort"]);
     for (key, own, of_first) in [
-        ("serviceAddress", &mut settings.extra.service_address, &first.extra.service_address),
-        ("outsideAddress", &mut settings.extra.outside_address, &first.extra.outside_address),
+        ("serviceAddress", &mut settings.config.service_address, &first.config.service_address),
+        ("outsideAddress", &mut settings.config.outside_address, &first.config.outside_address),
     ] {
         if !of_first.is_empty() {
             *own = with_port(of_first, |port| Ok(shifted(port)?))?;
@@ -139,7 +129,7 @@ impl GroupThread {
         let serve = async move {
             // The span stays entered, so that the log lines of all tasks on this thread name their replica group.
             std::mem::forget(tracing::error_span!("group", name = %label).entered());
-            let broker = match BrokerHandle::start_with(&own_env, settings, address).await {
+            let broker = match BrokerHandle::start(&own_env, settings, address, None).await {
                 Ok(broker) => broker,
                 Err(error) => return drop(start.send(Err(error))),
             };

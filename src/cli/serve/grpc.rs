@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::admin::address::resolve;
 use crate::cli::support::output::{say, tell};
-use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
 use crate::server::BrokerHandle;
 
@@ -33,13 +33,13 @@ impl GrpcArgs {
     }
 
     /// Lets the flag override `grpcServerPort`, and returns the flag's address.
-    pub fn apply(&self, extra: &mut ExtraConfig) -> Result<Option<SocketAddr>> {
-        if self.is_on_by_default && extra.grpc_server_port == 0 {
-            extra.grpc_server_port = DEFAULT_PORT;
+    pub fn apply(&self, config: &mut BrokerConfig) -> Result<Option<SocketAddr>> {
+        if self.is_on_by_default && config.grpc_server_port == 0 {
+            config.grpc_server_port = DEFAULT_PORT;
         }
         let Some(flag) = self.grpc.as_deref() else { return Ok(None) };
         let address = (flag != "off").then(|| resolve(flag)).transpose()?;
-        extra.grpc_server_port = address.map_or(0, |address| address.port());
+        config.grpc_server_port = address.map_or(0, |address| address.port());
         Ok(address)
     }
 
@@ -55,20 +55,20 @@ impl GrpcArgs {
     pub async fn listen(
         &self,
         env: &Env,
-        extra: &mut ExtraConfig,
+        config: &mut BrokerConfig,
         default_for: Option<SocketAddr>,
     ) -> Result<Option<Box<dyn Listener>>> {
-        if let Some(address) = self.apply(extra)? {
+        if let Some(address) = self.apply(config)? {
             return Ok(Some(
                 env.net.listen(address).await.with_context(|| format!("cannot listen on {address} (--grpc)"))?,
             ));
         }
-        if self.grpc.is_some() || extra.grpc_server_port != 0 {
+        if self.grpc.is_some() || config.grpc_server_port != 0 {
             return Ok(None);
         }
         let Some(broker) = default_for else { return Ok(None) };
         // An invalid `bindAddress` is reported when the broker starts.
-        let Ok(address) = extra.clone().bind(SocketAddr::new(broker.ip(), DEFAULT_PORT)) else { return Ok(None) };
+        let Ok(address) = config.clone().bind(SocketAddr::new(broker.ip(), DEFAULT_PORT)) else { return Ok(None) };
         let listener = env.net.listen(address).await.inspect_err(|error| {
             tell!("warning: no gRPC port: cannot listen on {address}: {error}; choose an address with --grpc");
         });

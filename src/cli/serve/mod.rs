@@ -1,24 +1,24 @@
 //! `metaq up`, `nameserver`, `broker` and `console`: servers that run until they are asked to stop.
 
-pub mod addresses;
-pub mod apply;
+mod addresses;
+mod apply;
 pub mod args;
 mod closed;
 pub mod console;
 mod enforced;
 mod failure;
-pub mod groups;
-pub mod grpc;
+mod groups;
+mod grpc;
 mod own_brokers;
 mod own_name;
-pub mod peers;
+mod peers;
 mod retired;
 pub mod secure;
 pub mod settings;
 mod slaves;
-pub mod standby;
+mod standby;
 mod supervision;
-pub mod temporary;
+mod temporary;
 pub mod up;
 
 use std::future::Future;
@@ -37,9 +37,7 @@ use futures::future::{Either, LocalBoxFuture, select, select_all};
 use self::args::{BrokerArgs, NameserverArgs};
 use self::closed::Server;
 use self::failure::BrokerFailure;
-use self::grpc::GrpcArgs;
 use self::own_name::Waited;
-use self::peers::PeersArgs;
 use self::secure::Secrets;
 use self::settings::{Given, OfNameServer};
 use self::supervision::{stop_needed, supervise};
@@ -55,6 +53,7 @@ use crate::cli::support::environment;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::config::keys;
 use crate::env::{Credentials, Env, Retry, real, spawn};
 use crate::http::{Host, Http, HttpArgs, Protection};
 use crate::server::{BrokerHandle, OwnHosts, preview_settings};
@@ -101,21 +100,19 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 }
 
 /// Runs `metaq nameserver`.
-pub fn nameserver(
-    mut args: Given<NameserverArgs>,
-    peers: &PeersArgs,
-    secure_dir: Option<&Path>,
-    http: HttpArgs,
-) -> Result<ExitCode> {
+pub fn nameserver(mut args: Given<NameserverArgs>) -> Result<ExitCode> {
+    let NameserverArgs { log, outside, set, .. } = &mut *args;
+    log.apply();
+    outside.add_to(set);
     let env = real::env();
-    let (mut all, data) = settings::nameserver(&args, peers.peers.as_deref())?;
+    let (mut all, data) = settings::nameserver(&args)?;
     let folder = all.settings.kv_config_path.with_file_name("");
-    let secrets = Secrets::in_folder(&env, &folder, secure_dir)?;
+    let secrets = Secrets::in_folder(&env, &folder, args.secure_dir.as_deref())?;
     if let Some(secrets) = &secrets {
         args.set.splice(..0, secrets.nameserver_settings());
-        (all, _) = settings::nameserver(&args, peers.peers.as_deref())?;
+        (all, _) = settings::nameserver(&args)?;
     }
-    let OfNameServer { mut settings, security, controller, is_told_open, mut pins } = all;
+    let OfNameServer { mut settings, security, is_told_open, mut pins } = all;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.bind_address, "--listen", address);
@@ -125,14 +122,11 @@ pub fn nameserver(
     if args.print {
         let security = with_tls_file(&env, &security)?;
         let (settings, warnings) = settings.clone().in_effect();
-        print_settings(
-            &(settings.to_properties() + &controller.to_properties() + &security.to_properties()),
-            &warnings,
-        );
+        print_settings(&(keys::to_properties(&settings) + &security.to_properties()), &warnings);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
     if !security.has_inner_credentials() && !is_told_open {
-        closed::refuse_beyond_loopback(&env, [address].into_iter().chain(http.address()?), Server::Separate)?;
+        closed::refuse_beyond_loopback(&env, [address].into_iter().chain(args.http.address()?), Server::Separate)?;
     }
     if args.print {
         return Ok(ExitCode::SUCCESS);
@@ -145,28 +139,26 @@ pub fn nameserver(
             create_store_folder(&env, &folder);
         }
         let enforced = with_tls_file(&env, &security)?;
-        let kv_config = settings.kv_config_path.clone();
         let beside = Beside { pins, ..Beside::default() };
-        let nameserver =
-            NameServerHandle::start_beside(&env, settings, &security, &controller, address, &data, beside).await?;
+        let nameserver = NameServerHandle::start(&env, settings.clone(), &security, address, &data, beside).await?;
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
         }
         let names = vec![address.ip().to_string()];
         let protection = Protection::Unknown { options: None, may_be_open: is_told_open };
         let host = Host { security, folder, names, protection, exporter: None };
-        let http = Http::start(&env, http, false, host, write_talk).await?;
+        let http = Http::start(&env, args.http.clone(), false, host, write_talk).await?;
         print_nameserver(&nameserver);
-        peers::announce(&controller);
-        say!("data        {}", kv_config.parent().unwrap_or(&data).display());
+        peers::announce(&settings);
+        say!("data        {}", settings.kv_config_path.parent().unwrap_or(&data).display());
         http.serve(reachable(nameserver.address()).to_string(), Some(&nameserver), Vec::new());
         for line in &http.lines {
             say!("{line}");
         }
-        let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
+        let nameservers = peers::nameservers(&settings, reachable(nameserver.address()));
         enforced::announce(&enforced, None);
-        let failover = if controller.peers().is_empty() { "" } else { " --set brokerName=broker-a --failover" };
-        let access = match secure_dir {
+        let failover = if settings.peers().is_empty() { "" } else { " --set brokerName=broker-a --failover" };
+        let access = match &args.secure_dir {
             Some(folder) => words!("--secure-dir {}", folder.display().to_string()),
             None if is_told_open => "--set authenticationEnabled=false".to_owned(),
             None => "--listen 127.0.0.1:10911".to_owned(),
@@ -179,25 +171,23 @@ pub fn nameserver(
 }
 
 /// Runs `metaq broker`.
-pub fn broker(
-    mut args: BrokerArgs,
-    failover: bool,
-    secure_dir: Option<&Path>,
-    grpc: GrpcArgs,
-    http: HttpArgs,
-) -> Result<ExitCode> {
-    let mut settings = settings::broker(&args, failover)?;
-    let secrets = Secrets::in_folder(&real::env(), Path::new(&settings.config.store_path_root_dir), secure_dir)?;
+pub fn broker(mut args: BrokerArgs) -> Result<ExitCode> {
+    args.log.apply();
+    args.addresses.add_to(&mut args.set);
+    let grpc = args.grpc.clone().on_by_default(args.enable_proxy);
+    let mut settings = settings::broker(&args)?;
+    let secrets =
+        Secrets::in_folder(&real::env(), Path::new(&settings.config.store_path_root_dir), args.secure_dir.as_deref())?;
     if let Some(secrets) = &secrets {
         args.set.splice(..0, secrets.settings());
-        settings = settings::broker(&args, failover)?;
+        settings = settings::broker(&args)?;
     }
-    let grpc_address = grpc.apply(&mut settings.extra)?;
+    let grpc_address = grpc.apply(&mut settings.config)?;
     grpc.pin(&mut settings);
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
-        settings::override_bind_address(&mut settings.extra.bind_address, "--listen", address);
+        settings::override_bind_address(&mut config.bind_address, "--listen", address);
         config.listen_port = address.port();
         settings.pins.0.add("--listen", &settings::LISTEN_KEYS);
     }
@@ -207,13 +197,13 @@ pub fn broker(
         print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);
     }
     let port = settings.config.listen_port;
-    let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, port), Ok)?;
-    refuse_open_ports(&settings, address, grpc_address, &http, Server::Separate)?;
+    let address = listen.map_or_else(|| resolve_bind_address(&settings.config.bind_address, port), Ok)?;
+    refuse_open_ports(&settings, address, grpc_address, &args.http, Server::Separate)?;
     if args.print {
         return Ok(ExitCode::SUCCESS);
     }
     let config = &mut settings.config;
-    settings.extra.bind_address = address.ip().to_string();
+    config.bind_address = address.ip().to_string();
     if args.listen.is_some() && config.broker_ip1.is_empty() && !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
@@ -236,9 +226,9 @@ pub fn broker(
         if listen.is_none() && address.is_ipv4() && address.ip().is_unspecified() {
             address.set_ip(OwnHosts::resolve(&env, &settings.config).await?.wildcard(&env));
         }
-        let http = Http::start(&env, http, false, Host::of_broker(&settings, address)?, write_talk).await?;
-        let grpc = grpc.listen(&env, &mut settings.extra, None).await?;
-        let broker = BrokerHandle::start_with_grpc(&env, settings, address, grpc).await?;
+        let http = Http::start(&env, args.http, false, Host::of_broker(&settings, address)?, write_talk).await?;
+        let grpc = grpc.listen(&env, &mut settings.config, None).await?;
+        let broker = BrokerHandle::start(&env, settings, address, grpc).await?;
         own_brokers::add(&env, &broker);
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
@@ -362,11 +352,11 @@ fn print_broker(broker: &BrokerHandle) {
         None => String::new(),
     };
     say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.node().route_address());
-    let service_address = &broker.node().settings().extra.service_address;
+    let service_address = &broker.node().settings().config.service_address;
     if !service_address.is_empty() {
         say!("service     {service_address}, which clients' routes give for the whole group");
     }
-    let outside_address = &broker.node().settings().extra.outside_address;
+    let outside_address = &broker.node().settings().config.outside_address;
     if !outside_address.is_empty() {
         say!("note        clients outside are told {outside_address}");
     }

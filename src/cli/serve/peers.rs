@@ -13,7 +13,7 @@ use crate::actors::security::client_options;
 use crate::admin::Failure;
 use crate::cli::support::output::{say, tell};
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::config::controller::ControllerConfig;
+use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
 use crate::config::values;
 use crate::env::Env;
@@ -36,15 +36,17 @@ fn listed(text: &str) -> Result<String, &'static str> {
 }
 
 /// Refuses the flags of `up` that conflict with `--peers`.
-pub fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerConfig) -> Result<()> {
-    let peers = controller.peers();
+pub fn check_flags(args: &Given<UpArgs>, nameserver: &NameServerSettings) -> Result<()> {
+    let peers = nameserver.peers();
     let remote = peers.iter().find(|peer| !is_loopback(peer));
     let failure = match remote {
         _ if peers.is_empty() => return Ok(()),
         _ if args.slaves > 0 => Failure::usage("--slaves cannot be used with --peers")
             .hint("each peer is a replica: start one `metaq up --peers` for each"),
-        _ if secure => Failure::usage("--secure cannot be used with --peers: each node would make its own secrets")
-            .hint(SHARED_SECRETS),
+        _ if args.secure.secure => {
+            Failure::usage("--secure cannot be used with --peers: each node would make its own secrets")
+                .hint(SHARED_SECRETS)
+        }
         Some(peer) if !args.has("broker") => {
             Failure::usage(format!("the peer {peer} cannot reach a broker on the default address {}", args.broker))
                 .hint("add `--broker 0.0.0.0:10911`")
@@ -91,7 +93,7 @@ pub fn advertise_certified(
     env: &Env,
     config: &mut BrokerConfig,
     security: &SecurityConfig,
-    controller: &ControllerConfig,
+    nameserver: &NameServerSettings,
     listens_on: SocketAddr,
 ) -> Result<()> {
     if !security.client_verifies || !security.client_tls && security.mode() != "enforcing" {
@@ -105,7 +107,7 @@ pub fn advertise_certified(
     if !misses(&own)? {
         return Ok(());
     }
-    let peers = controller.peers();
+    let peers = nameserver.peers();
     let mut named = BTreeSet::new();
     for host in peers.iter().map(|peer| host_of(peer)) {
         if !misses(host)? {
@@ -124,16 +126,16 @@ pub fn advertise_certified(
 }
 
 /// The NameServers that this process's broker and tools use: the peers, or else its own.
-pub fn nameservers(controller: &ControllerConfig, own: SocketAddr) -> String {
-    match controller.peers().join(";") {
+pub fn nameservers(nameserver: &NameServerSettings, own: SocketAddr) -> String {
+    match nameserver.peers().join(";") {
         peers if peers.is_empty() => own.to_string(),
         peers => peers,
     }
 }
 
 /// Prints the `peers` line, if there are any.
-pub fn announce(controller: &ControllerConfig) {
-    let peers = controller.peers();
+pub fn announce(nameserver: &NameServerSettings) {
+    let peers = nameserver.peers();
     if !peers.is_empty() {
         say!("peers       {}; the first start waits for all of them", peers.join(", "));
     }

@@ -81,7 +81,7 @@ pub fn reused(env: &Env, data: &Path, first: &BrokerSettings, groups: u16) -> BT
     let (_, is_first_new) = store_of(&first.config);
     let is_wiped = is_first_new && kept.is_empty();
     // Without failover, NameServers cannot tell a new store from the retired one.
-    if is_wiped || !first.extra.enable_failover {
+    if is_wiped || !first.config.enable_failover {
         return BTreeSet::new();
     }
     deleted.into_iter().map(|group| name(&first.config.broker_name, group)).collect()
@@ -115,7 +115,7 @@ pub async fn leave_out(
     }
     let remaining =
         configs.first_mut().ok_or_else(|| Failure::refused("every replica group of this node is retired"))?;
-    remaining.extra.grpc_server_port = first.extra.grpc_server_port;
+    remaining.config.grpc_server_port = first.config.grpc_server_port;
     Ok(if response.is_current { LateNews::none() } else { LateNews::ask(own_cluster(env, &first, None)?, reused) })
 }
 

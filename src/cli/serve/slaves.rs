@@ -60,7 +60,7 @@ pub fn member_config(
         config.broker_ip1 = address.ip().to_string();
     }
     let mut settings = settings::member(config, &data, sets, has_peers)?;
-    settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
+    settings::override_bind_address(&mut settings.config.bind_address, "--broker", address);
     let pins = &mut settings.pins.0;
     pins.add("--broker", &settings::LISTEN_KEYS);
     pins.add("--nameserver", &["namesrvAddr"]);
@@ -71,13 +71,13 @@ pub fn member_config(
         config.broker_name = store_name::kept_or(&real::env(), first, store_name::DEFAULT)?;
     }
     config.listen_port = member_port(address.port(), id)?;
-    settings.extra.advertised_port = member_port(settings.extra.advertised_port, id)?;
-    settings.extra.outside_address = with_port(&settings.extra.outside_address, |port| member_port(port, id))?;
+    config.advertised_port = member_port(config.advertised_port, id)?;
+    config.outside_address = with_port(&config.outside_address, |port| member_port(port, id))?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
         config.broker_role = BrokerRole::Slave;
         // The master's port serves the whole group, also after a promotion.
-        settings.extra.grpc_server_port = 0;
+        config.grpc_server_port = 0;
         pins.add("--slaves", &["brokerId", "brokerRole", "grpcServerPort"]);
         pins.starts_as_slave = true;
     }
@@ -109,7 +109,7 @@ pub async fn start_members(
 ) -> Result<()> {
     for settings in configs {
         let address = SocketAddr::new(address.ip(), settings.config.listen_port);
-        let member = BrokerHandle::start_with_grpc(env, settings, address, grpc.take()).await?;
+        let member = BrokerHandle::start(env, settings, address, grpc.take()).await?;
         own_brokers::add(env, &member);
         // Wait for the registration: the next member looks up its master at once, and clients look up routes after
         // `ready`. With peers do not wait, since they may not run yet.

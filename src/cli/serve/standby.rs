@@ -8,13 +8,12 @@ use std::pin::pin;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
-use clap::Args;
 use futures::FutureExt;
 
 use super::args::UpArgs;
 use super::closed::Server;
-use super::secure::{Secrets, SecureArgs};
-use super::settings::{self, Given, OfNameServer};
+use super::secure::Secrets;
+use super::settings::{self, Given};
 use super::supervision::stop_needed;
 use super::up::up_nameserver_address;
 use super::{announce_ready, create_store_folder, peers, print_settings, refuse_open_ports, run};
@@ -25,43 +24,17 @@ use crate::admin::text::words;
 use crate::cli::support::output::{say, tell, write_talk};
 use crate::cli::support::{EXIT_BUG, EXIT_REFUSED};
 use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::config::nameserver::NameServerSettings;
 use crate::env::{Env, real};
-use crate::http::{Host, Http, HttpArgs, Protection};
+use crate::http::{Host, Http, Protection};
 use crate::server::share_with_nameserver;
 use crate::server::standby::{Standby, StandbyFailure, StandbySetup};
 
 /// How long a starting standby waits to learn whether the cluster refuses it, in ms.
 const FIRST_CONTACT_MS: u64 = 5_000;
-/// The flags of `up` that conflict with `--standby`: those about clients, or about which brokers to run.
-const CONFLICTING_FLAGS: [&str; 10] = [
-    "slaves",
-    "groups",
-    "temporary",
-    "secure",
-    "apply",
-    "advertise",
-    "service_address",
-    "outside_address",
-    "outside_port",
-    "grpc",
-];
 
-#[derive(Clone, Debug, Default, Args)]
-pub struct StandbyArgs {
-    /// Copy every replica group of the cluster at --peers, and serve no client. The cluster calls this standby NAME
-    /// (default: this machine's name)
-    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "", conflicts_with_all = CONFLICTING_FLAGS)]
-    pub standby: Option<String>,
-}
-
-pub(super) fn standby(
-    args: Given<UpArgs>,
-    name: String,
-    OfNameServer { settings: nameserver, controller, .. }: OfNameServer,
-    secure: SecureArgs,
-    http: HttpArgs,
-) -> Result<ExitCode> {
-    let peers = controller.peers();
+pub(super) fn standby(args: Given<UpArgs>, name: String, nameserver: NameServerSettings) -> Result<ExitCode> {
+    let peers = nameserver.peers();
     if peers.is_empty() {
         return Err(Failure::usage("--standby needs --peers")
             .hint("name the NameServers of the cluster to copy")
@@ -71,7 +44,7 @@ pub(super) fn standby(
         let stop = stop_needed();
         let env = real::env();
         let listens_on = resolve(&args.broker)?;
-        let secrets = Secrets::of(&env, &args.data, &secure)?;
+        let secrets = Secrets::of(&env, &args.data, &args.secure)?;
         let sets = Vec::from_iter(secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()));
         let mut settings = shared_settings(&env, &args.data, &sets)?;
         let name = if name.is_empty() { env.net.own_name() } else { name };
@@ -79,7 +52,7 @@ pub(super) fn standby(
         if args.print {
             print_settings(&settings.to_properties(), &[]);
         }
-        refuse_open_ports(&settings, listens_on, [address], &http, Server::Standby(&name))?;
+        refuse_open_ports(&settings, listens_on, [address], &args.http, Server::Standby(&name))?;
         if args.print {
             return Ok(ExitCode::SUCCESS);
         }
@@ -108,7 +81,7 @@ pub(super) fn standby(
             if let Some(secrets) = &secrets {
                 secrets.remember(&env).await?;
             }
-            let http = Http::start(&env, http, listens_on.port() != 0, host, write_talk).await?;
+            let http = Http::start(&env, args.http.clone(), listens_on.port() != 0, host, write_talk).await?;
             let address = standby.nameserver().address();
             http.serve(reachable(address).to_string(), Some(standby.nameserver()), Vec::new());
             say!("standby     {name}, of {}", peers.join(", "));
@@ -133,7 +106,7 @@ fn shared_settings(env: &Env, data: &Path, sets: &[String]) -> Result<BrokerSett
     let config = &settings.config;
     let refused = if !config.store_path_commit_log.is_empty() || Path::new(&config.store_path_root_dir) != data {
         Some("a standby has all its stores in --data: remove storePathCommitLog and storePathRootDir")
-    } else if !settings.extra.enable_failover {
+    } else if !settings.config.enable_failover {
         Some("a standby follows the controllers: remove enableFailover=false")
     } else {
         None

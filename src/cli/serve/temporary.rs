@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use clap::Args;
 
 use super::args::UpArgs;
 use crate::admin::Failure;
@@ -24,37 +23,28 @@ const DEFAULTS: [(&str, &str); 6] = [
     ("diskSpaceEnoughBytes", "268435456"),
 ];
 
-#[derive(Debug, Args)]
-pub struct TemporaryArgs {
-    /// For tests: use ASYNC_FLUSH and small files in a new folder in TMPDIR, and remove it at the end
-    #[arg(long, conflicts_with_all = ["data", "peers"])]
-    temporary: bool,
-}
-
 /// The data directory of `--temporary`. Dropping it removes the folder.
 pub struct TemporaryFolder(PathBuf);
 
-impl TemporaryArgs {
-    /// With the flag: creates the folder, and makes it the data directory.
-    pub fn apply(&self, args: &mut UpArgs) -> Result<Option<TemporaryFolder>> {
-        if !self.temporary {
-            return Ok(None);
-        }
-        let mut given = environment::of_broker()?;
-        given.extend(Layers::sets(&args.set)?);
-        let mut lasting = [STORE, "storePathCommitLog", "controllerPeers"].into_iter();
-        if let Some(key) = lasting.find(|key| given.last(key).is_some_and(|value| !value.is_empty())) {
-            return Err(Failure::usage(format!("--temporary cannot be used with `{key}`")).into());
-        }
-        let unset = DEFAULTS.iter().filter(|(key, _)| given.last(key).is_none());
-        args.set.extend(unset.map(|(key, value)| format!("{key}={value}")));
-
-        let env = real::env();
-        args.data = std::env::temp_dir().join(format!("metaq-{:016x}", env.rng.next_u64()));
-        let created = env.disk.create_private_dir(&args.data);
-        created.with_context(|| format!("cannot create {} (TMPDIR names another place)", args.data.display()))?;
-        Ok(Some(TemporaryFolder(args.data.clone())))
+/// With `--temporary`: creates the folder, and makes it the data directory.
+pub fn apply(args: &mut UpArgs) -> Result<Option<TemporaryFolder>> {
+    if !args.temporary {
+        return Ok(None);
     }
+    let mut given = environment::of_broker()?;
+    given.extend(Layers::sets(&args.set)?);
+    let mut lasting = [STORE, "storePathCommitLog", "controllerPeers"].into_iter();
+    if let Some(key) = lasting.find(|key| given.last(key).is_some_and(|value| !value.is_empty())) {
+        return Err(Failure::usage(format!("--temporary cannot be used with `{key}`")).into());
+    }
+    let unset = DEFAULTS.iter().filter(|(key, _)| given.last(key).is_none());
+    args.set.extend(unset.map(|(key, value)| format!("{key}={value}")));
+
+    let env = real::env();
+    args.data = std::env::temp_dir().join(format!("metaq-{:016x}", env.rng.next_u64()));
+    let created = env.disk.create_private_dir(&args.data);
+    created.with_context(|| format!("cannot create {} (TMPDIR names another place)", args.data.display()))?;
+    Ok(Some(TemporaryFolder(args.data.clone())))
 }
 
 impl TemporaryFolder {

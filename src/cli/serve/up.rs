@@ -12,24 +12,19 @@ use futures::FutureExt;
 use futures::future::{Either, join, join_all, pending, select, select_all};
 use futures::lock::OwnedMutexGuard;
 
-use super::apply::ApplyAtStart;
 use super::args::UpArgs;
 use super::closed::{self, Server};
 use super::failure::BrokerFailure;
-use super::groups::{self, GroupThread, GroupsArgs, GrpcTurn};
-use super::grpc::{self, GrpcArgs};
+use super::groups::{self, GroupThread, GrpcTurn};
 use super::own_name::{self, Waited};
-use super::peers::{self, PeersArgs};
 use super::retired::{self, LateNews};
-use super::secure::{Secrets, SecureArgs};
+use super::secure::Secrets;
 use super::settings::{self, Given, OfNameServer};
 use super::slaves::{master_member, member_config, start_members, until_in_sync};
-use super::standby::{self, StandbyArgs};
 use super::supervision::stop_needed;
-use super::temporary::TemporaryArgs;
 use super::{
-    announce_ready, create_store_folder, enforced, exit_code, first_failure, notify_systemd, print_broker,
-    print_nameserver, print_settings, refuse_open_ports, run, stop_members, store_of,
+    announce_ready, create_store_folder, enforced, exit_code, first_failure, grpc, notify_systemd, peers, print_broker,
+    print_nameserver, print_settings, refuse_open_ports, run, standby, stop_members, store_of, temporary,
 };
 use crate::actors::nameserver::Beside;
 use crate::actors::security::with_tls_file;
@@ -40,51 +35,40 @@ use crate::cli::support::output::{say, tell, write_talk};
 use crate::config::broker::BrokerSettings;
 use crate::config::pins::Pins;
 use crate::env::{Env, Listener, real};
-use crate::http::{Host, Http, HttpArgs};
-use crate::server::node::start_nameserver_beside;
+use crate::http::{Host, Http};
+use crate::server::node::start_nameserver;
 use crate::server::{BrokerHandle, check_history, preview_settings, share_with_nameserver};
 
-/// The options of `up` that were added after [`UpArgs`] was released.
-pub struct MoreUpArgs {
-    pub temporary: TemporaryArgs,
-    pub peers: PeersArgs,
-    pub standby: StandbyArgs,
-    pub groups: GroupsArgs,
-    pub secure: SecureArgs,
-    pub apply: ApplyAtStart,
-    pub grpc: GrpcArgs,
-    pub http: HttpArgs,
-}
-
 /// Runs `metaq up`.
-pub fn up(
-    mut args: Given<UpArgs>,
-    MoreUpArgs { temporary, peers, standby, groups, secure, apply, grpc, http }: MoreUpArgs,
-) -> Result<ExitCode> {
+pub fn up(mut args: Given<UpArgs>) -> Result<ExitCode> {
+    let UpArgs { log, outside, addresses, set, .. } = &mut *args;
+    log.apply();
+    outside.add_to(set);
+    addresses.add_to(set);
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
         }
     }
     // The temporary folder has to outlive the servers and their threads.
-    let temporary = &temporary.apply(&mut args)?;
-    let of_nameserver = settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
-    if let Some(name) = standby.standby {
-        return standby::standby(args, name, of_nameserver, secure, http);
+    let temporary = &temporary::apply(&mut args)?;
+    let OfNameServer { settings: mut of_nameserver, mut pins, .. } =
+        settings::nameserver_in(&args.data, args.peers.peers.as_deref(), &args.set)?;
+    if let Some(name) = args.standby.clone() {
+        return standby::standby(args, name, of_nameserver);
     }
-    let OfNameServer { settings, mut controller, mut pins, .. } = of_nameserver;
-    peers::check_flags(&args, secure.secure, &controller)?;
-    let has_peers = !controller.peers().is_empty();
+    peers::check_flags(&args, &of_nameserver)?;
+    let has_peers = !of_nameserver.peers().is_empty();
     run(async move {
         // Catch signals from here on, so that one that arrives while the store opens also leads to a clean shutdown.
         let mut stop = pin!(stop_needed());
         let env = real::env();
         let broker_address = resolve(&args.broker)?;
-        let definition = apply.read(&env)?;
+        let definition = args.apply.read(&env)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
-        let loopbacks = nameserver_loopbacks(&env, &args, nameserver_address, &controller.peers());
+        let loopbacks = nameserver_loopbacks(&env, &args, nameserver_address, &of_nameserver.peers());
         let master = master_member(&env, &args)?;
-        let secrets = Secrets::of(&env, &args.data, &secure)?;
+        let secrets = Secrets::of(&env, &args.data, &args.secure)?;
         let sets: Vec<String> = secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()).collect();
         let config_of = |member| member_config(&args, &sets, broker_address, member, member == master, has_peers);
         let mut configs = vec![config_of(master)?];
@@ -94,9 +78,9 @@ pub fn up(
         if has_peers {
             let security = with_tls_file(&env, &configs[0].security)?;
             peers::check_secrets(&configs[0], &security)?;
-            peers::advertise_certified(&env, &mut configs[0].config, &security, &controller, broker_address)?;
+            peers::advertise_certified(&env, &mut configs[0].config, &security, &of_nameserver, broker_address)?;
         }
-        for group in 2..=groups.groups {
+        for group in 2..=args.groups {
             let sets = [sets.clone(), groups::own_settings(&configs[0], &args.data, group)].concat();
             let mut settings = member_config(&args, &sets, broker_address, 0, true, has_peers)?;
             groups::place(&mut settings, &configs[0], group)?;
@@ -104,21 +88,28 @@ pub fn up(
         }
         if args.print {
             let mut first = configs[0].clone();
-            first.fit_budgets(env.disk.memory(), groups.groups + args.slaves);
+            first.fit_budgets(env.disk.memory(), args.groups + args.slaves);
             if first.config.namesrv_addr.is_empty() {
-                first.config.namesrv_addr = peers::nameservers(&controller, reachable(nameserver_address));
+                first.config.namesrv_addr = peers::nameservers(&of_nameserver, reachable(nameserver_address));
             }
             let in_effect = preview_settings(&env, &first)?;
             print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);
         }
-        let other_ports = Vec::from_iter(grpc.apply(&mut configs[0].extra)?.into_iter().chain([nameserver_address]));
+        let other_ports =
+            Vec::from_iter(args.grpc.apply(&mut configs[0].config)?.into_iter().chain([nameserver_address]));
         for settings in &configs {
-            refuse_open_ports(settings, broker_address, other_ports.clone(), &http, Server::Node(&controller.peers()))?;
+            refuse_open_ports(
+                settings,
+                broker_address,
+                other_ports.clone(),
+                &args.http,
+                Server::Node(&of_nameserver.peers()),
+            )?;
         }
         if args.print {
             return Ok(ExitCode::SUCCESS);
         }
-        grpc.pin(&mut configs[0]);
+        args.grpc.pin(&mut configs[0]);
         if temporary.is_some() {
             // No later start can undo a change.
             pins = Pins::default();
@@ -129,17 +120,17 @@ pub fn up(
         }
         let (root, is_new) = store_of(&configs[0].config);
         create_store_folder(&env, &args.data);
-        let reused = retired::reused(&env, &args.data, &configs[0], groups.groups);
+        let reused = retired::reused(&env, &args.data, &configs[0], args.groups);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
         for settings in &mut configs {
             settings.security = security.clone();
-            settings.fit_budgets(env.disk.memory(), groups.groups + args.slaves);
-            settings.other_stores.0 = groups.groups - 1 + args.slaves;
+            settings.fit_budgets(env.disk.memory(), args.groups + args.slaves);
+            settings.other_stores.0 = args.groups - 1 + args.slaves;
             if let Some(secrets) = &secrets {
                 secrets.add_administrator(&env, settings).await?;
             }
-            if has_peers && settings.extra.enable_failover {
-                settings.config.namesrv_addr = controller.peers().join(";");
+            if has_peers && settings.config.enable_failover {
+                settings.config.namesrv_addr = of_nameserver.peers().join(";");
                 check_history(&env, settings).await.context("the broker did not start")?;
             }
         }
@@ -147,25 +138,25 @@ pub fn up(
             secrets.remember(&env).await?;
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
-        let http = Http::start(&env, http, broker_address.port() != 0, host, write_talk).await?;
+        let http = Http::start(&env, args.http.clone(), broker_address.port() != 0, host, write_talk).await?;
         let default_for = Some(broker_address).filter(|address| address.port() != 0);
-        let grpc = grpc.listen(&env, &mut configs[0].extra, default_for).await?;
-        if controller.outside_port == 0 && !configs[0].extra.outside_address.is_empty() {
-            controller.outside_port = default_outside_port(nameserver_address)?;
+        let grpc = args.grpc.listen(&env, &mut configs[0].config, default_for).await?;
+        if of_nameserver.outside_port == 0 && !configs[0].config.outside_address.is_empty() {
+            of_nameserver.outside_port = default_outside_port(nameserver_address)?;
         }
         let beside = Beside { also_at: loopbacks, pins, ..Beside::default() };
         let (nameserver, opening) =
-            start_nameserver_beside(&env, settings, &controller, nameserver_address, beside, &args.data, &configs)
+            start_nameserver(&env, of_nameserver.clone(), nameserver_address, beside, &args.data, &configs)
                 .await
                 .context("the NameServer did not start")?;
-        let nameservers = peers::nameservers(&controller, reachable(nameserver.address()));
+        let nameservers = peers::nameservers(&of_nameserver, reachable(nameserver.address()));
         for settings in &mut configs {
             settings.config.namesrv_addr = nameservers.clone();
         }
 
         let mut brokers = Brokers::default();
         let started = async {
-            let news = retired::leave_out(&env, &args.data, groups.groups, reused, &mut configs).await?;
+            let news = retired::leave_out(&env, &args.data, args.groups, reused, &mut configs).await?;
             brokers.start(&env, configs, broker_address, grpc, has_peers).await.context("the broker did not start")?;
             anyhow::Ok(news)
         };
@@ -181,7 +172,7 @@ pub fn up(
         let others = brokers.others.iter().map(|it| std::sync::Arc::clone(&it.node));
         opening.hand_over_to(brokers.first.iter().map(BrokerHandle::node).chain(others));
         print_nameserver(&nameserver);
-        peers::announce(&controller);
+        peers::announce(&of_nameserver);
         let broker = &brokers.first[0];
         let slaves = &brokers.first[1..];
         if !until_in_sync(&env, broker, slaves.len()).await {
@@ -218,7 +209,7 @@ pub fn up(
             None => nameserver_flag(reachable(nameserver.address())),
         };
         let others = brokers.others.iter().map(|it| it.node.settings().config.broker_name.clone()).collect();
-        let applying = Box::pin(apply.run(&env, definition, broker, others));
+        let applying = Box::pin(args.apply.run(&env, definition, broker, others));
         let applied = match select(applying, &mut stop).await {
             Either::Left((applied, _)) => Some(applied),
             Either::Right(_) => None,
@@ -321,7 +312,7 @@ impl Brokers {
 
 fn print_group(GroupThread { node, address, .. }: &GroupThread) {
     let settings = node.settings();
-    let advertised = Some(settings.extra.service_address.clone())
+    let advertised = Some(settings.config.service_address.clone())
         .filter(|it| !it.is_empty())
         .unwrap_or_else(|| node.route_address());
     say!("group       {} on {address}, clients are told {advertised}", settings.config.broker_name);

@@ -9,7 +9,6 @@ use super::layers::Layers;
 use super::output::tell;
 use crate::admin::failure::UsageError;
 use crate::config::broker::BrokerSettings;
-use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::near_miss;
@@ -32,7 +31,7 @@ pub(crate) fn of_nameserver() -> Result<Layers, UsageError> {
 
 /// A NameServer's keys and defaults, without those of security.
 pub(crate) fn nameserver_keys() -> Vec<(String, String)> {
-    [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
+    keys::list(&NameServerSettings::default())
 }
 
 /// Warns of each variable that is named like a setting but lacks the prefix, as when a line of broker.conf is copied to

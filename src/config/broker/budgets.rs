@@ -42,7 +42,7 @@ impl BrokerSettings {
         [
             &mut self.config.in_flight_bytes_per_broker,
             &mut self.config.in_flight_request_bytes_per_broker,
-            &mut self.extra.unwritten_bytes_per_broker,
+            &mut self.config.unwritten_bytes_per_broker,
             &mut self.config.in_flight_bytes_per_session,
         ]
     }

@@ -1,8 +1,5 @@
 //! Applies changes to a broker's settings from a file, the command line or a request.
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::apache::Server;
 use crate::config::{keys, near_miss, rows, security, values};
@@ -83,47 +80,109 @@ impl BrokerSettings {
     /// Applies all keys of a properties text. Unknown keys are returned as warnings, unless they resemble a security
     /// setting or one that would keep more. Such a key or an invalid value is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
-        apply(self, text)
+        let mut warnings = Vec::new();
+        let mut unknown = Vec::new();
+        for (key, value) in keys::pairs(Server::Broker, text)? {
+            match self.set(&key, &value).map_err(|error| near_miss::at_start(&key, error)) {
+                Ok(()) => {}
+                Err(error @ SetError::UnknownKey { .. }) => {
+                    warnings.push(Warning::Unknown(error));
+                    unknown.push((key, value));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        unknown.iter().try_for_each(|(key, value)| near_miss::check_keeping(self, key, value))?;
+        Ok(warnings)
     }
 
     /// Sets one key from text.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        set(self, key, value).map(drop)
+        self.replace(key, value).map(drop)
     }
 
     /// Applies the properties text of an UPDATE_BROKER_CONFIG request: all keys or none. Unknown keys are ignored, as
     /// in RocketMQ, and listed in the result, unless they resemble a setting that would keep more.
     pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
-        update(self, text)
+        let pairs = keys::requested_pairs(Server::Broker, text)?;
+        let (repeated, pairs): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|pair| self.repeats_security(pair));
+        if pairs.iter().any(|(key, _)| self.config.is_protected(key)) {
+            return Err(UpdateError::Protected);
+        }
+        let mut changed = self.clone();
+        let mut update = Update::default();
+        let mut unknown = Vec::new();
+        update.ignored.extend(repeated.into_iter().map(|(key, _)| Warning::WithoutEffect { key }));
+        for (key, value) in pairs {
+            match changed.replace(&key, &value) {
+                Ok(Some(before)) => {
+                    if before != changed {
+                        values::check_requested(&key, &value)
+                            .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
+                    }
+                    let key_list = if rows::of(&key).is_live { &mut update.now } else { &mut update.at_next_start };
+                    key_list.push(key.clone());
+                    update.changes.push((key, value));
+                }
+                Ok(None) => update.ignored.push(Warning::WithoutEffect { key }),
+                Err(error @ SetError::UnknownKey { .. }) => {
+                    update.ignored.push(Warning::Unknown(error));
+                    unknown.push((key, value));
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        for (key, value) in &unknown {
+            near_miss::check_requested(&changed, key, value)?;
+        }
+        if keys::merged(self, &changed, &rows::broker_keys(|row| row.locates_store)) != *self {
+            return Err(UpdateError::Store);
+        }
+        changed.config.check_role().map_err(UpdateError::Role)?;
+        if let Some((key, value)) = update.changes.iter().find(|(key, _)| key == "listenPort" || key == "haListenPort")
+        {
+            changed.config.check_ports().map_err(|reason| SetError::bad_value(key, value, reason))?;
+        }
+        *self = changed;
+        Ok(update)
     }
 
     /// A copy of these settings with `newer`'s values for the keys that change without a restart.
     pub fn with_runtime_keys_of(&self, newer: &BrokerSettings) -> BrokerSettings {
         keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
     }
+
+    /// Sets one key, and returns the previous settings; `None` if the key has no effect in metaq.
+    fn replace(&mut self, key: &str, value: &str) -> Result<Option<BrokerSettings>, SetError> {
+        let Some(mut changed) = keys::changed(self, Server::Broker, key, value)? else { return Ok(None) };
+        changed.carry_over(self, key);
+        changed.config.check().map_err(|reason| SetError::bad_value(key, value, reason))?;
+        Ok(Some(std::mem::replace(self, changed)))
+    }
+
+    /// Restores the fields that are not keys, after `self` was made from `before` by setting `key`.
+    fn carry_over(&mut self, before: &Self, key: &str) {
+        self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
+        self.segment_size_is_set.0 = before.segment_size_is_set.0 || key == super::SEGMENT_SIZE_KEY;
+        self.other_stores = before.other_stores;
+        self.pins.clone_from(&before.pins);
+        self.note_set_budgets(before, key);
+        if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
+            self.config.on_disk_ratio_set();
+        }
+    }
+
+    /// Whether the pair only repeats the current value of a security setting, as when a tool sends a whole file. Always
+    /// false for a secret, because the response would confirm a guess.
+    fn repeats_security(&self, (key, value): &(String, String)) -> bool {
+        let is_same = |changed: Option<BrokerSettings>| changed.is_none_or(|changed| changed == *self);
+        is_about_security(key)
+            && !security::is_secret(key)
+            && keys::changed(self, Server::Broker, key, value).is_ok_and(is_same)
+    }
 }
 
 impl BrokerConfig {
-    /// [`BrokerSettings::apply`] for the keys of this struct.
-    pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
-        apply(self, text)
-    }
-
-    /// Sets one key from text.
-    pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        set(self, key, value).map(drop)
-    }
-
-    /// [`BrokerSettings::update`] for the keys of this struct.
-    pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
-        update(self, text)
-    }
-
-    /// A copy of these settings with `newer`'s values for the keys that change without a restart.
-    pub fn with_runtime_keys_of(&self, newer: &BrokerConfig) -> BrokerConfig {
-        keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
-    }
-
     /// Whether requests are forbidden to change `key`.
     pub fn is_protected(&self, key: &str) -> bool {
         let listed = self.config_black_list.split(';').any(|it| it.trim() == key);
@@ -134,70 +193,6 @@ impl BrokerConfig {
             || is_about_security(key)
             || (values::is_path(key) && !rows::of(key).locates_store)
     }
-}
-
-/// What [`BrokerConfig`] and [`BrokerSettings`] have in common.
-trait Table: Clone + PartialEq + Serialize + DeserializeOwned {
-    fn config(&self) -> &BrokerConfig;
-    fn check_values(&self) -> Result<(), String>;
-    /// Restores the fields that are not keys, after `self` was made from `before` by setting `key`.
-    fn carry_over(&mut self, _before: &Self, _key: &str) {}
-}
-
-impl Table for BrokerConfig {
-    fn config(&self) -> &BrokerConfig {
-        self
-    }
-
-    fn check_values(&self) -> Result<(), String> {
-        self.check()
-    }
-}
-
-impl Table for BrokerSettings {
-    fn config(&self) -> &BrokerConfig {
-        &self.config
-    }
-
-    fn carry_over(&mut self, before: &Self, key: &str) {
-        self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
-        self.segment_size_is_set.0 = before.segment_size_is_set.0 || key == super::SEGMENT_SIZE_KEY;
-        self.other_stores = before.other_stores;
-        self.pins.clone_from(&before.pins);
-        self.note_set_budgets(before, key);
-        if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
-            self.extra.on_disk_ratio_set();
-        }
-    }
-
-    fn check_values(&self) -> Result<(), String> {
-        self.check()
-    }
-}
-
-fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
-    let mut warnings = Vec::new();
-    let mut unknown = Vec::new();
-    for (key, value) in keys::pairs(Server::Broker, text)? {
-        match set(table, &key, &value).map_err(|error| near_miss::at_start(&key, error)) {
-            Ok(_) => {}
-            Err(error @ SetError::UnknownKey { .. }) => {
-                warnings.push(Warning::Unknown(error));
-                unknown.push((key, value));
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    unknown.iter().try_for_each(|(key, value)| near_miss::check_keeping(table, key, value))?;
-    Ok(warnings)
-}
-
-/// Sets one key, and returns the previous settings; `None` if the key has no effect in metaq.
-fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, SetError> {
-    let Some(mut changed) = keys::changed(table, Server::Broker, key, value)? else { return Ok(None) };
-    changed.carry_over(table, key);
-    changed.check_values().map_err(|reason| SetError::bad_value(key, value, reason))?;
-    Ok(Some(std::mem::replace(table, changed)))
 }
 
 fn is_about_security(key: &str) -> bool {
@@ -220,58 +215,6 @@ fn is_about_security(key: &str) -> bool {
     security::default_of(key).is_some() || key == "metricsPlainText" || is_about_bucket
 }
 
-/// Whether the pair only repeats the current value of a security setting, as when a tool sends a whole file. Always
-/// false for a secret, because the response would confirm a guess.
-fn repeats_security<T: Table>(table: &T, (key, value): &(String, String)) -> bool {
-    let is_same = |changed: Option<T>| changed.is_none_or(|changed| changed == *table);
-    is_about_security(key)
-        && !security::is_secret(key)
-        && keys::changed(table, Server::Broker, key, value).is_ok_and(is_same)
-}
-
-fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
-    let pairs = keys::requested_pairs(Server::Broker, text)?;
-    let (repeated, pairs): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|pair| repeats_security(table, pair));
-    if pairs.iter().any(|(key, _)| table.config().is_protected(key)) {
-        return Err(UpdateError::Protected);
-    }
-    let mut changed = table.clone();
-    let mut update = Update::default();
-    let mut unknown = Vec::new();
-    update.ignored.extend(repeated.into_iter().map(|(key, _)| Warning::WithoutEffect { key }));
-    for (key, value) in pairs {
-        match set(&mut changed, &key, &value) {
-            Ok(Some(before)) => {
-                if before != changed {
-                    values::check_requested(&key, &value)
-                        .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
-                }
-                let key_list = if rows::of(&key).is_live { &mut update.now } else { &mut update.at_next_start };
-                key_list.push(key.clone());
-                update.changes.push((key, value));
-            }
-            Ok(None) => update.ignored.push(Warning::WithoutEffect { key }),
-            Err(error @ SetError::UnknownKey { .. }) => {
-                update.ignored.push(Warning::Unknown(error));
-                unknown.push((key, value));
-            }
-            Err(error) => return Err(error.into()),
-        }
-    }
-    for (key, value) in &unknown {
-        near_miss::check_requested(&changed, key, value)?;
-    }
-    if keys::merged(table, &changed, &rows::broker_keys(|row| row.locates_store)) != *table {
-        return Err(UpdateError::Store);
-    }
-    changed.config().check_role().map_err(UpdateError::Role)?;
-    if let Some((key, value)) = update.changes.iter().find(|(key, _)| key == "listenPort" || key == "haListenPort") {
-        changed.config().check_ports().map_err(|reason| SetError::bad_value(key, value, reason))?;
-    }
-    *table = changed;
-    Ok(update)
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::FlushDiskType;
@@ -279,20 +222,20 @@ mod tests {
 
     #[test]
     fn reads_a_broker_conf() {
-        let mut config = BrokerConfig::default();
+        let mut settings = BrokerSettings::default();
         let text = "brokerClusterName = C\nbrokerName=broker-a\nbrokerId=0\nbrokerIP1=10.0.0.1\nflushDiskType=ASYNC_FLUSH\n\
                     brokerRole=ASYNC_MASTER\nlistenPort=10921\nsendMessageThreadPoolNums=64\nbrokername=x\nqqqq=1\n";
-        let warnings = config.apply(text).unwrap();
-        assert_eq!(config.broker_ip1, "10.0.0.1");
-        assert_eq!(config.flush_disk_type, FlushDiskType::AsyncFlush);
-        assert_eq!((config.listen_port, config.ha_port()), (10921, 10922));
+        let warnings = settings.apply(text).unwrap();
+        assert_eq!(settings.config.broker_ip1, "10.0.0.1");
+        assert_eq!(settings.config.flush_disk_type, FlushDiskType::AsyncFlush);
+        assert_eq!((settings.config.listen_port, settings.config.ha_port()), (10921, 10922));
         let warnings: Vec<String> = warnings.iter().map(Warning::to_string).collect();
         assert_eq!(warnings, ["unknown setting `brokername`, did you mean `brokerName`?", "unknown setting `qqqq`",]);
     }
 
     #[test]
     fn values_that_do_not_fit_are_errors_and_change_nothing() {
-        let mut config = BrokerConfig::default();
+        let mut settings = BrokerSettings::default();
         for (key, value) in [
             ("listenPort", "70000"),
             ("listenPort", "x"),
@@ -306,38 +249,38 @@ mod tests {
             ("brokerClusterName", ""),
             ("brokerPermission", "16"),
         ] {
-            let error = config.set(key, value).unwrap_err();
+            let error = settings.set(key, value).unwrap_err();
             assert!(error.to_string().starts_with(&format!("`{value}` is not a valid value for `{key}`: ")), "{error}");
         }
-        assert_eq!(config, BrokerConfig::default());
+        assert_eq!(settings, BrokerSettings::default());
     }
 
     #[test]
     fn requests_change_all_or_nothing_and_no_protected_key() {
-        let mut config = BrokerConfig::default();
-        let update = config.update("brokerPermission=4\nlistenPort=10921\nnoSuchKey=1\n").unwrap();
+        let mut settings = BrokerSettings::default();
+        let update = settings.update("brokerPermission=4\nlistenPort=10921\nnoSuchKey=1\n").unwrap();
         assert_eq!(update.now, ["brokerPermission"]);
         assert_eq!(update.at_next_start, ["listenPort"]);
         assert_eq!(update.to_string(), "restart required for: listenPort; ignored: unknown setting `noSuchKey`");
         assert_eq!(update.changes.len(), 2);
-        let running = BrokerConfig::default().with_runtime_keys_of(&config);
+        let running = BrokerSettings::default().with_runtime_keys_of(&settings).config;
         assert_eq!((running.broker_permission, running.listen_port), (4, 10911), "the port counts at the next start");
-        assert!(config.is_readable() && !config.is_writable());
+        assert!(settings.config.is_readable() && !settings.config.is_writable());
         for text in ["traceOn=false\nbrokerConfigPath=x", "rocketmqHome=/", "configBlackList="] {
-            assert_eq!(config.update(text), Err(UpdateError::Protected));
+            assert_eq!(settings.update(text), Err(UpdateError::Protected));
         }
-        assert!(config.update("traceOn=false\nfileReservedTime=never").is_err());
-        assert!(config.trace_on, "nothing was changed");
+        assert!(settings.update("traceOn=false\nfileReservedTime=never").is_err());
+        assert!(settings.config.trace_on, "nothing was changed");
     }
 
     #[test]
     fn a_disk_ratio_ends_the_automatic_free_space_but_not_a_number() {
         let enough = |text: &str| {
             let mut settings = BrokerSettings::default();
-            settings.extra.expect_shared_disk();
-            settings.update(text).map(|_| settings.extra.enough_free_bytes())
+            settings.config.expect_shared_disk();
+            settings.update(text).map(|_| settings.config.enough_free_bytes())
         };
-        assert_eq!(BrokerSettings::default().extra.enough_free_bytes(), None);
+        assert_eq!(BrokerSettings::default().config.enough_free_bytes(), None);
         assert_eq!(enough("fileReservedTime=1"), Ok(Some(16 << 30)));
         assert_eq!(enough("diskSpaceWarningLevelRatio=90"), Ok(None), "also with its default value");
         assert_eq!(enough("diskSpaceEnoughBytes=5\ndiskMaxUsedSpaceRatio=60"), Ok(Some(5)));

@@ -29,7 +29,7 @@ impl From<String> for Conflict {
 impl BrokerSettings {
     /// Runs all start-up checks that need neither disk nor network, and gives each key its effective value.
     pub(crate) fn in_effect(&self) -> Result<InEffect, Conflict> {
-        self.check()?;
+        self.config.check()?;
         self.check_role()?;
         self.check_failover()?;
         self.check_members()?;
@@ -38,12 +38,11 @@ impl BrokerSettings {
         let mut warnings = Vec::new();
         let config = &mut settings.config;
         used::replace(config, &mut warnings);
-        used::replace(&mut settings.extra, &mut warnings);
-        if self.extra.enable_failover && !self.min_in_sync_is_set.0 {
+        if self.config.enable_failover && !self.min_in_sync_is_set.0 {
             config.min_in_sync_replicas = config.min_in_sync_replicas.max(2);
         }
         let should_wait = matches!(config.broker_role, BrokerRole::SyncMaster | BrokerRole::Master);
-        if should_wait && config.in_sync_replicas == 1 && !self.extra.enable_failover {
+        if should_wait && config.in_sync_replicas == 1 && !self.config.enable_failover {
             warnings.push("inSyncReplicas=1: this SYNC_MASTER does not wait for slaves".to_owned());
         }
         if self.used_id() != config.broker_id {
@@ -55,7 +54,7 @@ impl BrokerSettings {
     /// The effective broker id, which is 0 for a master without failover. `brokerId` keeps its value, because `mqadmin`
     /// sets id and role in two requests.
     pub(crate) fn used_id(&self) -> u64 {
-        if self.extra.enable_failover || self.config.broker_role == BrokerRole::Slave {
+        if self.config.enable_failover || self.config.broker_role == BrokerRole::Slave {
             self.config.broker_id
         } else {
             0
@@ -64,11 +63,11 @@ impl BrokerSettings {
 
     /// Checks the values that matter only with failover.
     pub(crate) fn check_failover(&self) -> Result<(), Conflict> {
-        let BrokerSettings { config, extra, .. } = self;
-        let interval = extra.broker_heartbeat_interval;
-        let longest = extra.controller_heart_beat_timeout_mills.min(extra.ha_max_time_slave_not_catchup);
+        let config = &self.config;
+        let interval = config.broker_heartbeat_interval;
+        let longest = config.controller_heart_beat_timeout_mills.min(config.ha_max_time_slave_not_catchup);
         let refuse = |keys: &'static [&'static str], reason: &str| Err(Conflict { keys, reason: reason.to_owned() });
-        if !extra.enable_failover {
+        if !config.enable_failover {
             Ok(())
         } else if !(10..=10_000).contains(&interval) || longest < 2 * interval {
             refuse(
@@ -90,12 +89,12 @@ impl BrokerSettings {
 
     /// Checks that the broker has the controller addresses and credentials that it needs in its replica group.
     fn check_members(&self) -> Result<(), String> {
-        if self.extra.enable_failover && self.controllers().is_empty() {
+        if self.config.enable_failover && self.controllers().is_empty() {
             let reason = "failover needs controllers: list the NameServers that run with --peers in namesrvAddr";
             return Err(reason.to_owned());
         }
         self.access.check()?;
-        let may_be_slave = self.extra.enable_failover || self.config.broker_role == BrokerRole::Slave;
+        let may_be_slave = self.config.enable_failover || self.config.broker_role == BrokerRole::Slave;
         if may_be_slave && self.access.authentication_enabled && !self.security.has_inner_credentials() {
             let keys = "innerClientAuthenticationCredentials or innerCredentialsFile";
             return Err(format!("with authenticationEnabled, a slave needs {keys}"));

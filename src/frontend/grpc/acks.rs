@@ -163,7 +163,7 @@ pub(super) async fn change(
 async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> Result<ReceiptHandle, Status> {
     let of = Consuming::of(call, &request.group, &request.topic)?;
     let hidden_ms =
-        invisible_ms(&request.invisible_duration, 0, call.node().settings().extra.max_invisible_time_mills)? as i64;
+        invisible_ms(&request.invisible_duration, 0, call.node().settings().config.max_invisible_time_mills)? as i64;
     let ReceiptHandle { receipt: old, position } = parse(&request.receipt_handle, &request.lite_topic)?;
     let hiding = if request.suspend() { Hiding::Suspend } else { Hiding::Change };
     if hiding == Hiding::Suspend && old.lite_topic.is_none() {

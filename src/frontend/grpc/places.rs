@@ -266,7 +266,7 @@ impl RemoteSettings {
 /// The only message type that a topic takes; `None` if it takes all. The first master that responds decides.
 pub(super) async fn topic_type(call: &Call, topic: &str, holders: &[Holder<'_>]) -> Result<Option<i32>, Status> {
     let Backend { node, tables, grpc, .. } = call.backend();
-    if !node.settings().extra.enable_topic_message_type_check {
+    if !node.settings().config.enable_topic_message_type_check {
         return Ok(None);
     }
     if let Some(view) = tables.topic_directory.get(topic) {

@@ -35,7 +35,7 @@ fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status>
         Some(named) => Ok(named),
         None => {
             let local = call.connection.local;
-            let host = match call.node().settings().extra.service_host() {
+            let host = match call.node().settings().config.service_host() {
                 "" => local.ip().to_canonical().to_string(),
                 host => host.to_owned(),
             };

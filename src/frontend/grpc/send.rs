@@ -163,7 +163,7 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
         let why = format!("topic `{topic}` takes {only} messages, this one is {other}");
         return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
     }
-    let is_untyped = only.is_none() && call.node().settings().extra.enable_topic_message_type_check;
+    let is_untyped = only.is_none() && call.node().settings().config.enable_topic_message_type_check;
     if is_untyped && is_any(message_type::LITE) {
         let why = format!("topic `{topic}` does not have the type LITE, so it has no lite topics");
         return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
@@ -208,13 +208,13 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
         return Err(Status::refusal(code::PAYLOAD_TOO_LARGE, format!("a send has at most {MESSAGES_MAX} messages")));
     }
     let node = call.node();
-    let extra = &call.node().settings().extra;
+    let config = &call.node().settings().config;
     let limits = Limits {
         body_bytes_max: body_bytes_max(node),
-        delay_ms_max: i64::try_from(extra.max_delay_time_mills).unwrap_or(i64::MAX),
-        properties_max: extra.user_property_max_num,
-        property_bytes_max: extra.max_user_property_size,
-        group_bytes_max: extra.max_message_group_size.checked_sub(1).unwrap_or(usize::MAX),
+        delay_ms_max: i64::try_from(config.max_delay_time_mills).unwrap_or(i64::MAX),
+        properties_max: config.user_property_max_num,
+        property_bytes_max: config.max_user_property_size,
+        group_bytes_max: config.max_message_group_size.checked_sub(1).unwrap_or(usize::MAX),
         now: node.wall(),
     };
     let mut messages = Vec::with_capacity(request.messages.len());

@@ -167,7 +167,7 @@ async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> 
     let topics: Result<Vec<_>, _> = publishing.topics.iter().map(|topic| inbound::topic_name(&topic.name)).collect();
     members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
     publishing.max_body_size = send::body_bytes_max(call.node()) as i32;
-    publishing.validate_message_type = call.node().settings().extra.enable_topic_message_type_check;
+    publishing.validate_message_type = call.node().settings().config.enable_topic_message_type_check;
     // Java's producer accepts only an exponential policy. SDKs back off after TOO_MANY_REQUESTS, and a user's rate
     // limit needs seconds to recover.
     let backoff =

@@ -106,7 +106,7 @@ fn storage(report: &mut Report, Backend { node, log, .. }: &Backend) {
     if let Ok(space) = node.env.disk.space(&store.options().commit_log_dir) {
         report.gauge(DISK, &[], 1.0 - space.available as f64 / space.total.max(1) as f64);
         report.gauge(DISK_FREE, &[], space.available as f64);
-        report.gauge(DISK_ENOUGH, &[], node.settings().extra.enough_free_bytes().unwrap_or(0) as f64);
+        report.gauge(DISK_ENOUGH, &[], node.settings().config.enough_free_bytes().unwrap_or(0) as f64);
     }
     report.histogram(FSYNCS, &[], &log.writer.syncs().distribution(), 1e6);
 }
@@ -139,7 +139,7 @@ fn replication(report: &mut Report, backend: &Backend) {
 fn pop(report: &mut Report, Backend { node, tables, .. }: &Backend) {
     if tables.is_master() {
         report.gauge(POP_OPEN, &[], tables.ledgers.read(|book| book.open()).unwrap_or(0) as f64);
-        report.gauge(POP_OPEN_MAX, &[], node.settings().extra.pop_open_max as f64);
+        report.gauge(POP_OPEN_MAX, &[], node.settings().config.pop_open_max as f64);
         report.counter(POP_UNREPLICATED, &[], tables.ledgers.unreplicated.load(Ordering::Relaxed) as f64);
     }
 }
@@ -163,7 +163,7 @@ fn budgets(report: &mut Report, backend: &Backend) {
     if let Some(shared) = backend.budget.get() {
         budgets.extend([
             ("connections", shared.sessions(), config.sessions_max),
-            ("response_bytes", shared.unwritten().used(), node.settings().extra.unwritten_bytes_per_broker),
+            ("response_bytes", shared.unwritten().used(), node.settings().config.unwritten_bytes_per_broker),
             ("frame_bytes", shared.frame_bytes(), config.in_flight_bytes_per_broker),
         ]);
     }

@@ -169,11 +169,11 @@ impl BrokerService {
     }
 
     pub(super) fn budget_of(node: &Node) -> Arc<Budget> {
-        let extra = &node.settings().extra;
+        let config = &node.settings().config;
         let bounds = BudgetOptions {
-            unwritten_bytes_max: extra.unwritten_bytes_per_broker,
-            frame_bytes_max: node.settings().config.in_flight_bytes_per_broker,
-            stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
+            unwritten_bytes_max: config.unwritten_bytes_per_broker,
+            frame_bytes_max: config.in_flight_bytes_per_broker,
+            stall_period: Some(Duration::from_millis(config.stalled_connection_millis)),
         };
         Budget::new(&node.env.clock, bounds)
     }

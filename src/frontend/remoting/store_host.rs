@@ -64,8 +64,8 @@ impl Host {
         if let Some(known) = connection.store_host.certain.get() {
             return Host::Known(*known);
         }
-        let extra = &backend.node.settings().extra;
-        if extra.outside_address.is_empty() && extra.service_address.is_empty() {
+        let config = &backend.node.settings().config;
+        if config.outside_address.is_empty() && config.service_address.is_empty() {
             return Host::Known(backend.node.advertised);
         }
         // Only this group's members request its retry topic's route, which distinguishes clients behind one load
@@ -110,15 +110,15 @@ impl LookUp {
     /// Returns the address that the client's route has for this broker, and whether that is certain.
     async fn run(&self, node: &Node) -> (SocketAddr, bool) {
         let settings = node.settings();
-        let extra = &settings.extra;
-        let sighting = if extra.outside_address.is_empty() {
+        let config = &settings.config;
+        let sighting = if config.outside_address.is_empty() {
             Some(Sighting::Inside)
         } else {
             side_of(node, &self.topic, self.client).await
         };
         let routed = match sighting {
-            Some(Sighting::Outside | Sighting::GroupOutside) => &extra.outside_address,
-            Some(Sighting::Inside) | None => &extra.service_address,
+            Some(Sighting::Outside | Sighting::GroupOutside) => &config.outside_address,
+            Some(Sighting::Inside) | None => &config.service_address,
         };
         let address = if routed.is_empty() { Some(node.advertised) } else { resolve(node, routed).await };
         // Without a retry topic nothing is sent back, and NameServers record only the requests from outside.

@@ -39,7 +39,7 @@ impl Start<'_> {
     }
 
     pub(super) fn application(&self) -> Application {
-        let BrokerSettings { config, extra, .. } = self.settings;
+        let config = &self.settings.config;
         let record = &self.record;
         let is_whole = |end| self.log_end >= end || self.canaries.has(Canary::ShortenedLogTrusted);
         let clean = record.clean.filter(|clean| is_whole(clean.end) && self.lost_before() == 0);
@@ -50,7 +50,7 @@ impl Start<'_> {
                 start: self.standing.start,
                 address: self.address.clone(),
                 ha_address: self.ha_address.clone(),
-                learner: extra.async_learner,
+                learner: config.async_learner,
                 sync_flush: config.flush_disk_type == FlushDiskType::SyncFlush,
                 min_in_sync: config.min_in_sync_replicas as usize,
             },

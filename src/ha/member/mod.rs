@@ -116,7 +116,7 @@ impl Member {
             awaits_save: None,
             leader: None,
             lost_before: start.lost_before(),
-            silence_ms_max: start.settings.extra.controller_heart_beat_timeout_mills.saturating_mul(3) / 4,
+            silence_ms_max: start.settings.config.controller_heart_beat_timeout_mills.saturating_mul(3) / 4,
             looked_up: None,
             is_stopping: false,
             standing: start.standing,

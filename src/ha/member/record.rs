@@ -105,7 +105,7 @@ impl Opening<'_> {
     /// not run, because its group may have elected another master.
     pub(crate) fn needs_failover(&self) -> bool {
         let is_member = self.record.is_some_and(|record| record.stage == Stage::Member && record.id.is_some());
-        is_member && !self.settings.extra.enable_failover
+        is_member && !self.settings.config.enable_failover
     }
 
     /// Returns the store's stage in switching to or from automatic failover, or `None` if it has never used that and
@@ -113,7 +113,7 @@ impl Opening<'_> {
     pub(crate) fn stage(&self, has_run: impl FnOnce() -> bool) -> Option<Stage> {
         match self.record {
             Some(record) => Some(record.stage),
-            None if !self.settings.extra.enable_failover => None,
+            None if !self.settings.config.enable_failover => None,
             None if has_run() => Some(Stage::MovingIn),
             None => Some(Stage::Member),
         }
@@ -125,7 +125,7 @@ impl Opening<'_> {
         let config = &self.settings.config;
         let id = self.record.and_then(|record| record.id);
         match stage {
-            Stage::Member if self.settings.extra.enable_failover => Some(id.unwrap_or(config.broker_id.max(1))),
+            Stage::Member if self.settings.config.enable_failover => Some(id.unwrap_or(config.broker_id.max(1))),
             // The group has left automatic failover. This former slave may still have the settings that all members
             // shared, whose `brokerRole` would make it a master.
             Stage::ReleasedSlave if config.broker_role != BrokerRole::Slave && !was_promoted => id,

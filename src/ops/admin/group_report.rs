@@ -259,7 +259,7 @@ impl GroupReporter<'_> {
         let settings = node.settings();
         let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
         let in_bucket_ms =
-            log.tier.get().map_or(0, |_| i64::from(settings.extra.tiered_store_file_reserved_time) * HOUR_MS);
+            log.tier.get().map_or(0, |_| i64::from(settings.config.tiered_store_file_reserved_time) * HOUR_MS);
         Ok(TopicProgress {
             topic: topic.name().to_string(),
             is_new: false,
@@ -270,7 +270,7 @@ impl GroupReporter<'_> {
             is_fifo: topic.message_type() == "FIFO",
             is_asked_for,
             unmatched: progress.selection().and_then(|it| it.unmatched(&log.store, &log.store.queues_of(topic.name()))),
-            retention_ms: (!self.node.settings().extra.keep_unread_messages)
+            retention_ms: (!self.node.settings().config.keep_unread_messages)
                 .then(|| usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),

@@ -104,7 +104,7 @@ impl Status<'_> {
         if health.fenced {
             health.errors.push("fenced: it takes no messages; see its log".to_owned());
         }
-        health.free_of_enough = node.settings().extra.enough_free_bytes().and_then(|enough| {
+        health.free_of_enough = node.settings().config.enough_free_bytes().and_then(|enough| {
             Some(node.env.disk.space(&log.store.options().commit_log_dir).ok()?.available as f64 / enough as f64)
         });
         health.errors.extend(log.store.refusal().map(|refusal| refusal.to_string()));
@@ -115,7 +115,7 @@ impl Status<'_> {
                 health.errors.push(BrokerError::NotAcceptingYet { until_ms: settings.send.accept_from.0 }.to_string());
             }
             if retirement::is_closed(&settings) {
-                let line = &settings.extra.unfinished_retirement;
+                let line = &settings.config.unfinished_retirement;
                 health.warnings.push(format!(
                     "refuses all sends, because its retirement is unfinished: run `metaq {line}`, or undrain it"
                 ));
@@ -153,13 +153,13 @@ impl Status<'_> {
         // for clients that do not verify it.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
         let is_unnamed = |host: &&str| node.entrance.as_ref().is_some_and(|it| it.expiry().lacks_name(host));
-        if let Some(host) = Some(settings.extra.service_host()).filter(is_unnamed) {
+        if let Some(host) = Some(settings.config.service_host()).filter(is_unnamed) {
             health.warnings.push(format!(
                 "its certificate does not name {host}, the host of its service address: clients that verify it \
                  fail whenever it is the master"
             ));
         }
-        if let Some(host) = Some(settings.extra.outside_host()).filter(is_unnamed) {
+        if let Some(host) = Some(settings.config.outside_host()).filter(is_unnamed) {
             health.warnings.push(format!(
                 "its certificate does not name {host}, the host of its outside address: clients that verify it \
                  fail whenever it is the master"

@@ -42,7 +42,7 @@ pub fn topic_stats(
 fn retention_hours(node: &Node, store: &Store, topic: &TopicView) -> i64 {
     let settings = node.settings();
     let in_log = settings.config.file_reserved_time as i64;
-    let in_bucket = store.tier.has_bucket().then_some(i64::from(settings.extra.tiered_store_file_reserved_time));
+    let in_bucket = store.tier.has_bucket().then_some(i64::from(settings.config.tiered_store_file_reserved_time));
     let own = topic.reserve_ms().map(|ms| ms / HOUR_MS);
     own.or(in_bucket).map_or(in_log, |hours| hours.max(in_log))
 }

@@ -112,7 +112,7 @@ impl<'a> Receive<'a> {
     /// their delivery attempts.
     async fn candidates(&self, sources: &Sources, terms: &Terms) -> Result<Candidates, BrokerError> {
         let PopContext { node, tables, .. } = self.pop_context;
-        let open_max = node.settings().extra.pop_open_max;
+        let open_max = node.settings().config.pop_open_max;
         let now = node.now();
         let candidates_now = || {
             tables

@@ -92,7 +92,7 @@ impl Sources {
         }
         if topic.message_type() == "PRIORITY" && random % 100 < group.priority_factor() {
             crate::sometimes!("a receive read queues by their priority");
-            if node.settings().extra.priority_order_asc {
+            if node.settings().config.priority_order_asc {
                 ids.reverse();
             }
         } else if let Some(first) = (random >> 32).checked_rem(ids.len() as u64) {

@@ -313,7 +313,7 @@ fn encode(out: &mut Vec<u8>, settings: &Settings, record: &NewRecord<'_>, most: 
 #[cold]
 fn check_lite_room(writer: &Writer<'_>, settings: &Settings, parent: &str, name: &str) -> Result<(), BrokerError> {
     let lite = &writer.log.store.lite;
-    let limit = settings.extra.max_lmq_consume_queue_num;
+    let limit = settings.config.max_lmq_consume_queue_num;
     if !lite.has_room_for(parent, name, limit) {
         return Err(BrokerError::LiteTopicsFull { limit });
     }

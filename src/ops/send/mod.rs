@@ -234,7 +234,7 @@ fn skips_wait(Writer { node, log, quorum, .. }: &Writer<'_>, settings: &Settings
     let is_half = || find(properties::TRANSACTION_PREPARED).is_some();
     crate::sometimes!(asks_to_skip() && is_half(), "a half message waited in spite of WAIT=false");
 
-    let is_allowed = settings.extra.allow_unconfirmed_sends || node.env.canary(Canary::ClientChoosesDurability);
+    let is_allowed = settings.config.allow_unconfirmed_sends || node.env.canary(Canary::ClientChoosesDurability);
     crate::sometimes!(!is_allowed && asks_to_skip(), "a send waited in spite of WAIT=false");
     is_allowed && asks_to_skip() && !is_half()
 }

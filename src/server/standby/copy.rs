@@ -65,8 +65,8 @@ impl Copy {
         config.broker_ip2.clear();
         config.listen_port = 0;
         config.ha_listen_port = 0;
-        settings.extra.grpc_server_port = 0;
-        settings.extra.bind_address = Ipv4Addr::LOCALHOST.to_string();
+        settings.config.grpc_server_port = 0;
+        settings.config.bind_address = Ipv4Addr::LOCALHOST.to_string();
 
         let shared = Arc::new(StandbyCopy { id: *id, ..StandbyCopy::default() });
         let first = Group { version: 1, ..group.clone() };

@@ -26,7 +26,6 @@ use super::opening::refuse_unfinished_recovery;
 use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::actors::security::{self, Security};
 use crate::config::broker::BrokerSettings;
-use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Env, FileLock, spawn};
 use crate::ha::standby::known::{KnownCluster, KnownGroup, Misfit};
@@ -114,10 +113,8 @@ impl Standby {
         let kv_file = data.join(&nameserver.kv_config_path);
         let status_links = Arc::clone(&links);
         let beside = Beside { standby: Some(Arc::new(move || status_links.status())), ..Beside::default() };
-        let no_controller = ControllerConfig::default();
-        let nameserver =
-            NameServerHandle::start_beside(env, nameserver, &settings.security, &no_controller, address, &data, beside)
-                .await?;
+        let nameserver = nameserver.without_failover();
+        let nameserver = NameServerHandle::start(env, nameserver, &settings.security, address, &data, beside).await?;
         links.add(peers);
         spawn(kv::keep_copying(Arc::clone(&links), kv_file));
         Ok(Standby {

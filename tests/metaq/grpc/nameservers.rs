@@ -1,6 +1,7 @@
 //! A port whose NameServer restarts, or does not respond.
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
+use metaq::config::security::SecurityConfig;
 use metaq::env::real;
 use metaq::proto::remoting::Response;
 use tempfile::TempDir;
@@ -60,7 +61,18 @@ async fn a_restart_of_the_nameserver_fails_no_send_and_its_routes_return_at_once
     let env = real::env();
     let folder = TempDir::new().unwrap();
     let address = ([127, 0, 0, 1], free_port()).into();
-    let start = async || NameServerHandle::start(&env, Default::default(), address, folder.path()).await.unwrap();
+    let start = async || {
+        NameServerHandle::start(
+            &env,
+            Default::default(),
+            &SecurityConfig::default(),
+            address,
+            folder.path(),
+            Beside::default(),
+        )
+        .await
+        .unwrap()
+    };
     let nameserver = start().await;
     // Within the limit of this test, no periodic registration comes.
     let (_broker, grpc) = broker_of(&format!("{address}\nregisterNameServerPeriod=60000")).await;

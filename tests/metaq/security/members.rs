@@ -1,6 +1,6 @@
 //! What only the servers of a cluster may do: register, replicate, copy the users.
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::{Credentials, real};
@@ -20,10 +20,16 @@ pub(super) async fn nameserver(data: &TempDir, settings: &str) -> (NameServerHan
     let mut all = BrokerSettings::default();
     all.apply(settings).unwrap();
     let address = ([127, 0, 0, 1], 0).into();
-    let handle =
-        NameServerHandle::start_with(&real::env(), NameServerSettings::default(), &all.security, address, data.path())
-            .await
-            .unwrap();
+    let handle = NameServerHandle::start(
+        &real::env(),
+        NameServerSettings::default(),
+        &all.security,
+        address,
+        data.path(),
+        Beside::default(),
+    )
+    .await
+    .unwrap();
     let line = format!("namesrvAddr={}\n", handle.address());
     (handle, line)
 }

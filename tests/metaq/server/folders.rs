@@ -30,7 +30,7 @@ fn config(root: &Path, settings: &str) -> BrokerSettings {
 }
 
 async fn start(root: &Path, settings: &str) -> (BrokerHandle, Client) {
-    let broker = BrokerHandle::start_with(&real::env(), config(root, settings), any_port()).await.unwrap();
+    let broker = BrokerHandle::start(&real::env(), config(root, settings), any_port(), None).await.unwrap();
     let client = Client::connect(broker.address()).await;
     (broker, client)
 }
@@ -38,7 +38,7 @@ async fn start(root: &Path, settings: &str) -> (BrokerHandle, Client) {
 /// Why a broker does not start, and the hint. The folder has to stay as it was.
 async fn refusal(root: &Path, settings: &str) -> String {
     let before = contents(root);
-    let Err(error) = BrokerHandle::start_with(&real::env(), config(root, settings), any_port()).await else {
+    let Err(error) = BrokerHandle::start(&real::env(), config(root, settings), any_port(), None).await else {
         panic!("the broker has started");
     };
     let after = contents(root);

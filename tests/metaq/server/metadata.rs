@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::nameserver::NameServerSettings;
+use metaq::config::security::SecurityConfig;
 use metaq::env::real;
 use metaq::proto::remoting::requests::{GetKvConfig, PutKvConfig};
 use metaq::proto::remoting::{Command, Language, request};
@@ -15,7 +16,16 @@ use crate::support::{Broker, Client, Cluster, any_port, bodies, eventually};
 const TEXT: &str = "Bestellungen für 订单 🚀 \u{7f} \"'\\";
 
 async fn nameserver(directory: &Path) -> NameServerHandle {
-    NameServerHandle::start(&real::env(), NameServerSettings::default(), any_port(), directory).await.unwrap()
+    NameServerHandle::start(
+        &real::env(),
+        NameServerSettings::default(),
+        &SecurityConfig::default(),
+        any_port(),
+        directory,
+        Beside::default(),
+    )
+    .await
+    .unwrap()
 }
 
 fn read(path: &Path) -> Value {

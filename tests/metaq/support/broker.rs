@@ -15,7 +15,7 @@ pub fn broker_settings(root: &Path, more: &str) -> BrokerSettings {
     let store_path_root_dir = root.display().to_string();
     let mut settings =
         BrokerSettings::from(BrokerConfig { store_path_root_dir, listen_port: 0, ..BrokerConfig::default() });
-    settings.extra.session_threads = session_threads();
+    settings.config.session_threads = session_threads();
     let small = [SMALL_FILES, SMALL_INDEX].concat().join("\n");
     let lines = format!("brokerName=broker-a\nbrokerIP1=127.0.0.1\n{small}\n{ANY_DISK_SPACE}{more}");
     assert_eq!(settings.apply(&lines).unwrap(), []);
@@ -43,7 +43,7 @@ impl Broker {
     /// Starts in any world on any directory.
     pub async fn open(env: Env, directory: TempDir, settings: String) -> Broker {
         let config = broker_settings(directory.path(), &settings);
-        let handle = BrokerHandle::start_with(&env, config, any_port()).await.unwrap();
+        let handle = BrokerHandle::start(&env, config, any_port(), None).await.unwrap();
         Broker { env, directory, settings, handle }
     }
 

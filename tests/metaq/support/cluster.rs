@@ -1,7 +1,8 @@
 //! A NameServer and brokers in this process.
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::nameserver::NameServerSettings;
+use metaq::config::security::SecurityConfig;
 use metaq::env::{Env, real};
 use metaq::proto::body::{ClusterInfo, TopicRouteData, from_slice};
 use metaq::proto::remoting::{Command, request, response};
@@ -41,8 +42,16 @@ impl Cluster {
     pub async fn without_brokers() -> Cluster {
         let env = real::env();
         let directory = TempDir::new().unwrap();
-        let nameserver =
-            NameServerHandle::start(&env, NameServerSettings::default(), any_port(), directory.path()).await.unwrap();
+        let nameserver = NameServerHandle::start(
+            &env,
+            NameServerSettings::default(),
+            &SecurityConfig::default(),
+            any_port(),
+            directory.path(),
+            Beside::default(),
+        )
+        .await
+        .unwrap();
         let asker = Client::connect(nameserver.address()).await;
         Cluster { env, brokers: Vec::new(), nameserver, asker, _directory: directory }
     }

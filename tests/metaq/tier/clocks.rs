@@ -4,9 +4,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::Embedded;
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::broker::BrokerSettings;
-use metaq::config::controller::ControllerConfig;
+use metaq::config::nameserver::NameServerSettings;
 use metaq::env::real;
 use metaq::proto::remoting::response;
 use metaq::server::BrokerHandle;
@@ -28,8 +28,8 @@ fn settings() -> String {
 async fn a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
     let site = Site::with_folder();
     let peers = [(); 3].map(|()| free_address());
-    let mut controller = ControllerConfig::default();
-    controller.set("controllerPeers", &peers.join(";")).unwrap();
+    let mut of_nameserver = NameServerSettings::default();
+    of_nameserver.set("controllerPeers", &peers.join(";")).unwrap();
     let mut nodes = Vec::new();
     for (number, peer) in peers.iter().enumerate() {
         let (env, error_ms) = machine();
@@ -37,12 +37,12 @@ async fn a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
         std::fs::create_dir(&data).unwrap();
         let (address, security) = (peer.parse().unwrap(), Default::default());
         let nameserver =
-            NameServerHandle::start_with_controller(&env, Default::default(), &security, &controller, address, &data);
+            NameServerHandle::start(&env, of_nameserver.clone(), &security, address, &data, Beside::default());
         let nameserver = nameserver.await.unwrap();
         let mut all = BrokerSettings::default();
         let own = format!("storePathRootDir={}/store\nnamesrvAddr={}", data.display(), peers.join(";"));
         all.apply(&format!("{}\n{own}\nenableFailover=true\nbrokerName=a\nbrokerIP1=127.0.0.1", settings())).unwrap();
-        let broker = BrokerHandle::start_with(&env, all, free_address().parse().unwrap()).await.unwrap();
+        let broker = BrokerHandle::start(&env, all, free_address().parse().unwrap(), None).await.unwrap();
         nodes.push((broker, error_ms, nameserver));
     }
     let tools = Tools::new(peers.join(";"));

@@ -13,8 +13,8 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::select_all;
 use metaq::actors::failover::Phase;
+use metaq::actors::nameserver::Beside;
 use metaq::config::broker::BrokerSettings;
-use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 use metaq::server::BrokerHandle;
 use metaq::server::recovery::Recovery;
@@ -159,19 +159,17 @@ impl Nodes {
     /// Returns the reason why a broker cannot go on.
     async fn serve(&self, node: NodeId) -> anyhow::Result<String> {
         let peers = self.addresses(&self.board().peers[&node]);
-        let mut controller = ControllerConfig::default();
-        controller.set("controllerPeers", &peers)?;
+        let mut of_nameserver = self.plan.nameserver_config()?;
+        of_nameserver.set("controllerPeers", &peers)?;
         let groups = self.board().groups;
         let settings = (0..groups).map(|group| self.settings(node, group, &peers)).collect::<Result<Vec<_>, _>>()?;
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let env = self.env(node, "controller");
-        let of_nameserver = self.plan.nameserver_config()?;
         let (_nameserver, opening) = metaq::server::node::start_nameserver(
             &env,
             of_nameserver,
-            &controller,
             address,
-            [].into(),
+            Beside::default(),
             Path::new(DATA),
             &settings,
         )
@@ -182,9 +180,9 @@ impl Nodes {
         let mut members = Vec::new();
         for (group, settings) in settings.into_iter().enumerate() {
             let env = self.env(node, &self.names[group]);
-            members.push(BrokerHandle::start_with(&env, settings, self.address(node, group)).await?);
+            members.push(BrokerHandle::start(&env, settings, self.address(node, group), None).await?);
         }
-        opening.hand_over(&members);
+        opening.hand_over_to(members.iter().map(BrokerHandle::node));
 
         let watching = async {
             loop {

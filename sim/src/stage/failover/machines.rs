@@ -7,10 +7,9 @@ use std::sync::{Arc, Weak};
 
 use futures::channel::oneshot;
 use metaq::actors::controller::Observer;
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
-use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 use metaq::server::BrokerHandle;
 
@@ -63,7 +62,7 @@ impl Stage {
             let mut settings = stage.settings_of(original, &env, stage.config_of(original).expect("it is a member"))?;
             settings.apply(&format!("brokerIP1={}", world.ip(original)))?;
             let address = SocketAddr::new(world.ip(twin).into(), BROKER_PORT);
-            anyhow::Ok(BrokerHandle::start_with(&env, settings, address).await?.failed().await)
+            anyhow::Ok(BrokerHandle::start(&env, settings, address, None).await?.failed().await)
         };
         self.world.spawn(twin, async move { drop(ended.send(run.await.unwrap_or_else(|error| format!("{error:#}")))) });
         why
@@ -123,24 +122,23 @@ impl Stage {
         peers: &[String],
         observer: Observer,
     ) -> anyhow::Result<NameServerHandle> {
-        let mut controller = ControllerConfig::default();
+        let mut settings = self.plan.nameserver_config()?;
         if !peers.is_empty() {
-            controller.set("controllerPeers", &peers.join(";"))?;
-            self.layout().controllers.iter().try_for_each(|(key, value)| controller.set(key, value))?;
+            settings.set("controllerPeers", &peers.join(";"))?;
+            self.layout().controllers.iter().try_for_each(|(key, value)| settings.set(key, value))?;
         }
         // Give the controller a separate random stream, or it would draw the same numbers as the broker on this
         // machine.
         let mut env = self.world.env(node);
         let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
         env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
-        let settings = self.plan.nameserver_config()?;
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let mut secured = BrokerSettings::default();
         let data = Path::new(NAMESERVER_DATA);
         security::apply(&self.world, node, &mut secured)?;
-        let running =
-            NameServerHandle::start_observed(&env, settings, &secured.security, &controller, address, data, observer)
-                .await?;
+        let mut beside = Beside::default();
+        beside.observer = Some(observer);
+        let running = NameServerHandle::start(&env, settings, &secured.security, address, data, beside).await?;
         self.world.note(node, What::NameserverServes, &[], "");
         Ok(running)
     }
@@ -155,7 +153,7 @@ impl Stage {
         let world = &self.world;
         let settings = self.settings_of(node, env, config).map_err(failed("a broker starts"))?;
         let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
-        let running = BrokerHandle::start_with(env, settings, address).await.map_err(failed("a broker starts"))?;
+        let running = BrokerHandle::start(env, settings, address, None).await.map_err(failed("a broker starts"))?;
         let running = Arc::new(running);
         self.machines().brokers.insert(node, (world.incarnation(node), Arc::downgrade(&running)));
         world.set_pop_probe(node, running.pop_probe());
@@ -181,8 +179,7 @@ impl Stage {
 
     fn settings_of(&self, node: NodeId, env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSettings> {
         let saved = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
-        let mut settings = self.clients.settings_of(0);
-        settings.config = config;
+        let mut settings = self.clients.settings_from(config);
         if self.machines().without_segment_size.contains(&node) {
             settings.config.mapped_file_size_commit_log = BrokerConfig::default().mapped_file_size_commit_log;
         }

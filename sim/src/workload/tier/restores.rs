@@ -213,7 +213,7 @@ impl Restored {
         let (stop, asked_to_stop) = oneshot::channel::<()>();
         let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
         let process = world.spawn(node, async move {
-            let running = BrokerHandle::start_with(&env, settings, address).await?;
+            let running = BrokerHandle::start(&env, settings, address, None).await?;
             let _ = (started.send(()), asked_to_stop.await);
             running.stop(STOP_LIMIT).await
         });

@@ -29,10 +29,10 @@ pub(super) async fn watch(parts: Parts) {
 async fn monitor(parts: &Parts) {
     let Parts { failover, node, .. } = parts;
     let began = node.now();
-    let timeout = node.settings().extra.controller_heart_beat_timeout_mills;
+    let timeout = node.settings().config.controller_heart_beat_timeout_mills;
     let mut worked = began;
     loop {
-        node.env.clock.sleep(Duration::from_millis(node.settings().extra.broker_heartbeat_interval)).await;
+        node.env.clock.sleep(Duration::from_millis(node.settings().config.broker_heartbeat_interval)).await;
         let standing = failover.standing();
         worked = last_worked(parts, &standing, worked, timeout).await;
         let now = node.now();

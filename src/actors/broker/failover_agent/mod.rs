@@ -176,7 +176,7 @@ impl Actor for FailoverAgent {
 async fn wake(parts: Parts, agent: AgentHandle) {
     let mut view = parts.failover.links.view.subscribe();
     let quorum = parts.replication.ha.quorum();
-    let tick = Duration::from_millis(parts.node.settings().extra.broker_heartbeat_interval / 2);
+    let tick = Duration::from_millis(parts.node.settings().config.broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Reconcile { done }).await.is_ok() {
         let changed = pin!(view.changed());
         let review_due = pin!(quorum.review_due());

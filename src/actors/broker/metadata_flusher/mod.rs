@@ -55,9 +55,8 @@ pub(crate) struct FlusherArguments {
     pub offsets: Saved,
     /// `queueLocks.json`
     pub locks: Saved,
-    /// `messageRequestMode.json`. `None` if a program has assembled the broker from its parts through the crate's
-    /// public API.
-    pub modes: Option<Saved>,
+    /// `messageRequestMode.json`
+    pub modes: Saved,
     /// The file in which settings changed at run time are saved.
     pub settings: SettingsFile,
     pub registrar: RegistrarHandle,
@@ -449,7 +448,7 @@ impl State {
     async fn save_modes(&mut self) -> Result<(), String> {
         let unsaved = self.arguments.tables.modes().unsaved();
         let Some((modes, change)) = unsaved else { return Ok(()) };
-        self.arguments.modes.as_mut().ok_or("this broker has no file for consume modes")?.save(&modes).await?;
+        self.arguments.modes.save(&modes).await?;
         self.arguments.tables.modes().on_saved(change);
         Ok(())
     }

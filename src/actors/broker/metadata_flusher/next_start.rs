@@ -51,7 +51,7 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
             Err("a store belongs to its replica group; another name needs a folder of its own".to_owned())
         }
         _ if node.member().is_none() => Ok(()),
-        "enableFailover" if !next.extra.enable_failover => {
+        "enableFailover" if !next.config.enable_failover => {
             Err("the store of a member opens only with failover; leave that mode with `metaq broker manual`".to_owned())
         }
         "brokerClusterName" if next.config.broker_cluster_name != *cluster => {
@@ -62,12 +62,12 @@ fn check_membership(node: &Node, next: &BrokerSettings, key: &str) -> Result<(),
 }
 
 /// Refuses a change of `key` that would make two of the broker's listeners share a port.
-fn check_port(BrokerSettings { config, extra, .. }: &BrokerSettings, key: &str) -> Result<(), String> {
+fn check_port(BrokerSettings { config, .. }: &BrokerSettings, key: &str) -> Result<(), String> {
     let ports = [
         ("listenPort", config.listen_port),
         ("haListenPort", if config.listen_port == 0 { config.ha_listen_port } else { config.ha_port() }),
-        ("grpcServerPort", extra.grpc_server_port),
-        ("metricsPromExporterPort", if extra.exports_metrics() { extra.metrics_prom_exporter_port } else { 0 }),
+        ("grpcServerPort", config.grpc_server_port),
+        ("metricsPromExporterPort", if config.exports_metrics() { config.metrics_prom_exporter_port } else { 0 }),
     ];
     let moved: &[&str] = match key {
         "metricsExporterType" => &["metricsPromExporterPort"],

@@ -50,8 +50,8 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
 
 /// The addresses that this broker registers with the NameServers.
 fn addresses(node: &Node) -> [String; 4] {
-    let extra = &node.settings().extra;
-    [node.route_address(), node.route_ha_address(), extra.service_address.clone(), extra.outside_address.clone()]
+    let config = &node.settings().config;
+    [node.route_address(), node.route_ha_address(), config.service_address.clone(), config.outside_address.clone()]
 }
 
 /// Saves the changed settings, and updates the promotion record if `brokerRole` changed. `role` is the role for the

@@ -144,7 +144,7 @@ impl State {
             };
             tables.ledgers.settle(|book| {
                 book.expire_holders(node.now());
-                book.compact_idle(node.settings().extra.pop_open_max, is_subscribed, node.now());
+                book.compact_idle(node.settings().config.pop_open_max, is_subscribed, node.now());
             });
             self.write().await;
             self.publish();

@@ -73,8 +73,6 @@ pub enum RegistrarMessage {
     Retry,
     /// At a slave: registers now, to learn the current master from the responses.
     LookForMaster,
-    /// Has the same effect as `LookForMaster`.
-    FollowAgain,
     /// A registration with one NameServer has succeeded or failed.
     Registered {
         /// Identifies the NameServer. Numbers are not reused when the list changes.
@@ -277,7 +275,7 @@ impl Actor for Registrar {
                     state.register(&myself, index);
                 }
             }
-            RegistrarMessage::LookForMaster | RegistrarMessage::FollowAgain => {
+            RegistrarMessage::LookForMaster => {
                 if state.node.role.is_slave() {
                     state.change += 1;
                     state.register_all(&myself);

@@ -240,7 +240,7 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, registered }
         Some(group) => command.with(GROUP_ID, &group.id.to_string()),
         None => command,
     };
-    [(SERVICE_ADDRESS, &settings.extra.service_address), (OUTSIDE_ADDRESS, &settings.extra.outside_address)]
+    [(SERVICE_ADDRESS, &settings.config.service_address), (OUTSIDE_ADDRESS, &settings.config.outside_address)]
         .into_iter()
         .filter(|(_, address)| !address.is_empty())
         .fold(command, |command, (field, address)| command.with(field, address))

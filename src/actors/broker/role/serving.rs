@@ -30,7 +30,7 @@ pub(crate) async fn check_master(node: &Node, tables: &Tables, replication: &Rep
         // Confirmation by either a slave or the controllers suffices: a replica group works without its controllers,
         // and a master without slaves still serves reads.
         Some(failover) => {
-            let silent_ms = SILENT_AFTER_BEATS * node.settings().extra.broker_heartbeat_interval;
+            let silent_ms = SILENT_AFTER_BEATS * node.settings().config.broker_heartbeat_interval;
             replication.ha.quorum().hears_a_slave(silent_ms) || failover.probe_controllers().await
         }
         None => is_still_master(node, tables, replication).await,

@@ -35,7 +35,7 @@ impl Job {
     /// messages longer.
     pub(super) fn retention_ms(&self, topic: &str) -> i64 {
         let own = self.parts.tables.topic_directory.get(topic).and_then(|topic| topic.reserve_ms());
-        own.unwrap_or_else(|| i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * HOUR_MS)
+        own.unwrap_or_else(|| i64::from(self.parts.node.settings().config.tiered_store_file_reserved_time) * HOUR_MS)
     }
 
     /// The retention class of `topic`: the binary logarithm of its retention in hours. Topics of one class share pack

@@ -146,7 +146,7 @@ impl State {
             "no segment and no object is deleted until a replica has repaired it, or `metaq tier check` has rebuilt it";
         worker.tier.note(Concern::Catalog, flaw.map(|flaw| format!("{flaw}; {cure}")));
         worker.report(&facts, writes, flaw.is_some() && self.follower.restored().0);
-        let tick = TICK_MS.min(node.settings().extra.tiered_backup_interval);
+        let tick = TICK_MS.min(node.settings().config.tiered_backup_interval);
         if worker.is_waiting() || self.follower.is_waiting() { tick.min(SHORT_TICK_MS) } else { tick }
     }
 
@@ -207,7 +207,7 @@ impl State {
     /// Whether this broker may change the bucket, once it is the master.
     fn writes(&self) -> bool {
         let is_copy = self.parts.log.store.tier.catalog(|catalog| catalog.is_read_only) == Some(true);
-        self.worker.is_some() && !is_copy && !self.parts.node.settings().extra.tiered_store_read_only
+        self.worker.is_some() && !is_copy && !self.parts.node.settings().config.tiered_store_read_only
     }
 
     fn facts(&self) -> LogFacts {

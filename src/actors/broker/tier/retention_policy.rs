@@ -96,7 +96,7 @@ impl Job {
     }
 
     fn desired_policy(&self) -> DesiredPolicy {
-        let hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
+        let hours = self.parts.node.settings().config.tiered_store_file_reserved_time;
         let mut desired = DesiredPolicy { default_ms: i64::from(hours) * HOUR_MS, ..DesiredPolicy::default() };
         desired.topics.extend(self.parts.tables.topics().reserve_times().clone());
         self.parts.log.store.tier.catalog(|catalog| {

@@ -76,7 +76,7 @@ impl Drop for Worker {
 
 impl Worker {
     pub(super) fn new(parts: &TierParts, tier: Arc<Tier>, actor: ActorRef<TierMessage>) -> Worker {
-        tier.governance().started_with_hours = parts.node.settings().extra.tiered_store_file_reserved_time;
+        tier.governance().started_with_hours = parts.node.settings().config.tiered_store_file_reserved_time;
         Worker {
             parts: parts.clone(),
             tier,
@@ -103,7 +103,7 @@ impl Worker {
         governance.known = None;
         // Take the current retention setting as the baseline. A change made while this broker is a slave must not count
         // as a request to shorten the bucket's retention once it becomes the master.
-        governance.started_with_hours = self.parts.node.settings().extra.tiered_store_file_reserved_time;
+        governance.started_with_hours = self.parts.node.settings().config.tiered_store_file_reserved_time;
         governance.is_default_requested = false;
         governance.at_once.clear();
         governance.rival = None;
@@ -136,7 +136,7 @@ impl Worker {
     /// Whether the bucket's retention policy may differ from what the settings and the topic table require.
     fn must_consult(&mut self, wall: Millis) -> bool {
         let TierParts { node, tables, .. } = &self.parts;
-        let present = Some((node.settings().extra.tiered_store_file_reserved_time, tables.topics().changes()));
+        let present = Some((node.settings().config.tiered_store_file_reserved_time, tables.topics().changes()));
         let has_changed = std::mem::replace(&mut self.consulted, present) != present;
         let is_due = self.tier.report().shortenings.iter().any(|it| it.due.is_some_and(|due| due <= wall));
         let has_failed =
@@ -178,7 +178,7 @@ impl Worker {
         let tier = &local.store.tier;
         let wall = node.env.expiry_time();
         let settings = node.settings();
-        let backups = tier.catalog(|it| rules::outdated_backups(it, settings.extra.tiered_backup_hours, wall))?;
+        let backups = tier.catalog(|it| rules::outdated_backups(it, settings.config.tiered_backup_hours, wall))?;
         if !backups.is_empty() {
             return Some(Change::Drop(Dropped { backups, ..Dropped::default() }));
         }
@@ -260,7 +260,7 @@ impl Worker {
     /// The queues in which a group has yet to finish messages that only the bucket has.
     async fn unread_in_bucket(&mut self) -> Vec<Unread> {
         let TierParts { node, log, tables, .. } = self.parts.clone();
-        if !node.settings().extra.keep_unread_messages || node.env.canary(Canary::UnreadDeleted) {
+        if !node.settings().config.keep_unread_messages || node.env.canary(Canary::UnreadDeleted) {
             return Vec::new();
         }
         let unread = offload(&*node.env.disk, async move { tables.unread_in_bucket(&log.store) }).await;
@@ -325,7 +325,7 @@ impl Worker {
     async fn stage(&mut self, log: &LogFacts) {
         let TierParts { node, log: local, tables, replication } = &self.parts;
         let flushes = self.tier.report().flushes_asked;
-        let interval = node.settings().extra.tiered_backup_interval;
+        let interval = node.settings().config.tiered_backup_interval;
         let is_due =
             |made: Moment| flushes > made.flushes || node.now().since(made.now) >= interval && !self.is_backed_up(log);
         if self.making.is_some() || !self.made.is_none_or(is_due) {
@@ -370,7 +370,7 @@ impl Worker {
     }
 
     fn notices(&self, has_grown: bool) -> (Vec<Shortening>, Vec<String>) {
-        let default_ms = i64::from(self.parts.node.settings().extra.tiered_store_file_reserved_time) * rules::HOUR_MS;
+        let default_ms = i64::from(self.parts.node.settings().config.tiered_store_file_reserved_time) * rules::HOUR_MS;
         let governance = self.tier.governance();
         let all = governance.known.iter().flat_map(|known| known.in_force.shortenings(default_ms));
         let shortenings: Vec<_> = all.take(SHORTENINGS_MAX).collect();
@@ -395,7 +395,7 @@ impl Worker {
     /// The warning for a broker that accepts sends but makes no backups, because it only reads its bucket.
     fn why_no_backup(&self) -> Option<&'static str> {
         let node = &self.parts.node;
-        if node.settings().extra.tiered_store_read_only && node.role.takes_writes() {
+        if node.settings().config.tiered_store_read_only && node.role.takes_writes() {
             return Some(
                 "this broker takes sends, and makes no backup; if it owns the bucket, restart it without tieredStoreReadOnly",
             );
@@ -424,10 +424,10 @@ impl Worker {
         let mut status = self.tier.report();
         status.shortenings = shortenings;
         status.notices = notices;
-        status.default_hours = Some(self.parts.node.settings().extra.tiered_store_file_reserved_time.into());
+        status.default_hours = Some(self.parts.node.settings().config.tiered_store_file_reserved_time.into());
         status.newest_backup = newest.map(|it| it.time);
         status.backup_age_ms = self.complete_at.map(|at| wall.since(at));
-        status.is_read_only = is_corrupt_copy || self.parts.node.settings().extra.tiered_store_read_only;
+        status.is_read_only = is_corrupt_copy || self.parts.node.settings().config.tiered_store_read_only;
         tier.catalog(|catalog| {
             status.id = Some(format!("{:016x}", catalog.id));
             status.bytes = catalog.bytes;

@@ -317,7 +317,7 @@ mod tests {
         let mut settings = BrokerSettings::default();
         settings.config.store_path_root_dir = data.path().display().to_string();
         settings.apply(&format!("{SMALL}{more_settings}")).unwrap();
-        (data, BrokerHandle::start_with(&real::env(), settings, ANY_PORT).await.unwrap())
+        (data, BrokerHandle::start(&real::env(), settings, ANY_PORT, None).await.unwrap())
     }
 
     async fn append(node: &Node, log: &Log, topic: &str, body: &[u8], properties: &str) {

@@ -3,7 +3,7 @@
 use super::compare::{self, Settings};
 use crate::admin::text::{Sentence, Value, sentence};
 use crate::config::broker::{BrokerConfig, SEGMENT_SIZE_KEY};
-use crate::config::controller::ControllerConfig;
+use crate::config::nameserver::NameServerSettings;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Remedy {
@@ -22,7 +22,7 @@ pub fn find(both: [&Settings; 2], is_shared: fn(&str) -> bool, set: &str) -> Vec
     let is_nameserver = both[0].contains_key("maxRouteEntries");
     let remedy = |key: &str| match key {
         SEGMENT_SIZE_KEY | "mappedFileSizeConsumeQueue" => Remedy::NewStore,
-        _ if broker.is_protected(key) || (is_nameserver && ControllerConfig::has(key)) => Remedy::Restart,
+        _ if broker.is_protected(key) || (is_nameserver && NameServerSettings::is_fixed(key)) => Remedy::Restart,
         _ => Remedy::Request,
     };
     let steps = [

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::broker::admin::health::FREE_OF_ENOUGH;
-use crate::config::broker::{BrokerConfig, BrokerRole, FlushDiskType};
+use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings, FlushDiskType};
 
 type Table = BTreeMap<String, String>;
 
@@ -31,7 +31,7 @@ fn zeros(config: &BrokerConfig, has_failover: bool) -> [(&'static str, u64, bool
 /// `None` for a master that already takes none, so that it can be repaired in several steps.
 pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Option<String> {
     let has_failover = settings.get("enableFailover").is_some_and(|value| value == "true");
-    let mut before = BrokerConfig::default();
+    let mut before = BrokerSettings::default();
     // Ignore invalid values here; the server reports them.
     for (key, value) in settings {
         let _ = before.set(key, value);
@@ -48,7 +48,7 @@ pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Opt
         in_sync: number("haNodesInSync"),
         disk_percent: if has_enough_free { None } else { number("commitLogDiskRatio").map(|ratio| ratio * 100.0) },
     };
-    if obstacle(&before, now).is_some() {
+    if obstacle(&before.config, now).is_some() {
         return None;
     }
     let is_auto = changes.get(ENOUGH).or(settings.get(ENOUGH)).is_some_and(|value| value == "auto");
@@ -58,7 +58,7 @@ pub fn why_sends_stop(settings: &Table, changes: &Table, runtime: &Table) -> Opt
     } else {
         now.disk_percent
     };
-    obstacle(&after, Facts { disk_percent, ..now })
+    obstacle(&after.config, Facts { disk_percent, ..now })
 }
 
 #[derive(Clone, Copy)]

@@ -17,7 +17,7 @@ use crate::cli::serve::peers::is_loopback;
 use crate::cli::support::contexts::Contexts;
 use crate::cli::support::login::Login;
 use crate::cli::support::output::{say, tell};
-use crate::config::controller::{ControllerConfig, check_peer};
+use crate::config::controller::{check_peer, check_peers};
 use crate::config::values;
 use crate::env::{Disk, Env, OpenMode, real};
 use crate::net::tls::Authority;
@@ -258,8 +258,7 @@ pub fn run(commands: SecureCommands) -> Result<ExitCode> {
 
 fn init(args: &InitArgs) -> Result<ExitCode> {
     let env = real::env();
-    let controller = ControllerConfig { controller_peers: args.peers(), ..ControllerConfig::default() };
-    controller.check().map_err(|reason| Failure::usage(format!("--hosts: {reason}")))?;
+    check_peers(&args.peers()).map_err(|reason| Failure::usage(format!("--hosts: {reason}")))?;
     match env.disk.read_dir(&args.dir) {
         Ok(entries) if !entries.is_empty() => {
             let failure = Failure::refused(format!("{} is not empty", args.dir.display()));

@@ -19,7 +19,6 @@ use crate::cli::support::environment::{self, nameserver_keys};
 use crate::cli::support::layers::{Layers, STORE};
 use crate::cli::support::output::tell;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
-use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::pins::Pins;
@@ -41,8 +40,6 @@ pub struct OfNameServer {
     pub settings: NameServerSettings,
     #[serde(flatten)]
     pub security: SecurityConfig,
-    #[serde(flatten)]
-    pub controller: ControllerConfig,
     /// Whether `authenticationEnabled=false` was written.
     #[serde(skip)]
     pub is_told_open: bool,
@@ -57,13 +54,7 @@ impl OfNameServer {
     }
 
     fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        if SecurityConfig::has(key) {
-            self.security.set(key, value)
-        } else if ControllerConfig::has(key) {
-            self.controller.set(key, value)
-        } else {
-            self.settings.set(key, value)
-        }
+        if SecurityConfig::has(key) { self.security.set(key, value) } else { self.settings.set(key, value) }
     }
 }
 
@@ -75,7 +66,7 @@ fn is_nameserver_only_key(key: &str) -> bool {
 }
 
 /// The settings of `metaq broker`.
-pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
+pub fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
     let sets = Layers::sets(&args.set)?;
     let mut variables = environment::of_broker()?;
     let mut layers = Layers::default();
@@ -115,7 +106,7 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
             layers.fallback("--broker-id", "brokerRole", "MASTER");
         }
     }
-    if failover {
+    if args.failover {
         layers.flag("--failover", FAILOVER, "true");
     }
     layers.extend(sets);
@@ -142,7 +133,7 @@ pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: b
         }
     }
     let mut settings = in_store(defaults, sets.last(STORE).map_or(data, Path::new));
-    settings.extra.expect_shared_disk();
+    settings.config.expect_shared_disk();
     let mut layers = Layers::default();
     layers.saved(&saved_path(&settings, &sets, &variables))?;
     layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;
@@ -200,8 +191,8 @@ fn saved_path(settings: &BrokerSettings, sets: &Layers, variables: &Layers) -> P
 }
 
 /// The settings of `metaq nameserver`, with absolute paths, and its data folder.
-pub fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(OfNameServer, PathBuf)> {
-    let sets = given(environment::of_nameserver()?, peers, &args.set)?;
+pub fn nameserver(args: &Given<NameserverArgs>) -> Result<(OfNameServer, PathBuf)> {
+    let sets = given(environment::of_nameserver()?, args.peers.peers.as_deref(), &args.set)?;
     let mut all = OfNameServer::default();
     let settings = &mut all.settings;
     let mut layers = Layers::default();
@@ -245,7 +236,7 @@ fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Lay
 /// environment and the flags. The caller adds the broker's security settings.
 pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
     let mut sets = given(environment::of_nameserver()?, peers, sets)?;
-    sets.retain(|key| ControllerConfig::has(key) || is_nameserver_only_key(key));
+    sets.retain(|key| NameServerSettings::is_fixed(key) || is_nameserver_only_key(key));
     let mut all = OfNameServer::default();
     let mut layers = Layers::default();
     layers

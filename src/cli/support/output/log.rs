@@ -6,7 +6,7 @@ use std::fmt;
 use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use clap::{Arg, ArgMatches, Command};
+use clap::Args;
 use tracing::Metadata;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::field::RecordFields;
@@ -18,28 +18,22 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::admin::text::bounded_line;
 
-/// The commands that run until they are stopped, and take `--log-format`.
-const SERVERS: [&str; 4] = ["up", "nameserver", "broker", "console"];
-const FORMAT: &str = "log_format";
-
 /// Whether standard error gets JSON. Global, as standard error is.
 static IS_JSON: AtomicBool = AtomicBool::new(false);
 
-/// Adds `--log-format` to a server's command. Their argument structs are public and cannot take another field.
-pub fn with_log_format(command: Command) -> Command {
-    if !SERVERS.contains(&command.get_name()) {
-        return command;
-    }
-    let format = Arg::new(FORMAT).long("log-format").value_name("FORMAT").value_parser(["text", "json"]);
-    let format = format.default_value("text").env("METAQ_LOG_FORMAT").hide_env_values(true);
-    command.arg(format.help("Format of the log on standard error"))
+/// The log option of the commands that run until they are stopped.
+#[derive(Debug, Args)]
+pub struct LogArgs {
+    /// Format of the log on standard error
+    #[arg(long, value_name = "FORMAT", value_parser = ["text", "json"], default_value = "text")]
+    #[arg(env = "METAQ_LOG_FORMAT", hide_env_values = true)]
+    log_format: String,
 }
 
-/// Sets the log format from `--log-format`, if the command line starts a server.
-pub fn choose_log_format(matches: &ArgMatches) {
-    let server = matches.subcommand().filter(|(name, args)| SERVERS.contains(name) && args.subcommand().is_none());
-    if server.and_then(|(_, args)| args.get_one::<String>(FORMAT)).is_some_and(|format| format == "json") {
-        IS_JSON.store(true, Ordering::Relaxed);
+impl LogArgs {
+    /// Sets the format of all that this process writes to standard error from now on.
+    pub fn apply(&self) {
+        IS_JSON.store(self.log_format == "json", Ordering::Relaxed);
     }
 }
 

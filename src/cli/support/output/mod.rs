@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 
 use self::log::talk_line;
-pub use self::log::{choose_log_format, start_logging, with_log_format};
+pub use self::log::{LogArgs, start_logging};
 
 /// The first error in writing to standard output, other than a closed pipe. Global, as standard output is.
 static WRITE_ERROR: OnceLock<io::Error> = OnceLock::new();

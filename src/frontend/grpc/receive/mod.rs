@@ -92,7 +92,8 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     let of = Consuming::of(call, &request.group, &queue.topic)?;
     let client = &call.client;
     let settings = call.node().settings();
-    let invisible_range_ms = settings.extra.min_invisible_time_mills_for_recv..=settings.extra.max_invisible_time_mills;
+    let invisible_range_ms =
+        settings.config.min_invisible_time_mills_for_recv..=settings.config.max_invisible_time_mills;
     let parameters = Parameters::of(request, client.holder, invisible_range_ms)?;
     let broker_name = parameters.broker_name.unwrap_or(&settings.config.broker_name);
     if request.auto_renew {

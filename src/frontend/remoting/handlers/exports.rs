@@ -34,7 +34,7 @@ pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
         None => Ok(body(&offsets.snapshot(wall))),
         Some((after, bytes)) => {
             let with_accounts = call.command.ext(WITH_ACCOUNTS).is_some();
-            Ok(page(offsets.stored_page(after.as_deref(), bytes, wall, with_accounts)))
+            Ok(page(offsets.page(after.as_deref(), bytes, wall, with_accounts)))
         }
     }
 }
@@ -53,14 +53,14 @@ pub fn groups(call: &Call) -> Result<Response, Refused> {
         return Ok(body(&rows).with("totalGroupNum", total.to_string()));
     }
     if call.command.ext(WITH_HISTORY).is_some() {
-        return table(call, || groups.stored(), |after, bytes| groups.stored_page(after, bytes));
+        return table(call, || groups.stored(), |after, bytes| groups.page(after, bytes));
     }
-    let page = |after: Option<&str>, bytes| match call.command.ext(ONLY_DECLARED) {
-        Some(_) => {
-            let (page, next) = groups.page_from(&groups.declared(), after, bytes);
-            (page.without_history(), next)
-        }
-        None => groups.page(after, bytes),
+    let page = |after: Option<&str>, bytes| {
+        let (page, next) = match call.command.ext(ONLY_DECLARED) {
+            Some(_) => groups.page_from(&groups.declared(), after, bytes),
+            None => groups.page(after, bytes),
+        };
+        (page.without_history(), next)
     };
     table(call, || groups.snapshot(), page)
 }

@@ -32,7 +32,7 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
     }
     let mut response = settings_response(&settings, &version);
     if let Some(group) = call.backend.node.member().and_then(|member| member.group())
-        && !settings.extra.service_address.is_empty()
+        && !settings.config.service_address.is_empty()
     {
         response = response.with(REPLICA_GROUP_ID, group.id.to_string());
     }

@@ -15,7 +15,7 @@ pub fn status(call: &Call) -> Response {
     let mut status = call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default();
     // The status dates from the last round of object storage work, and the setting may have changed since.
     if let Some(hours) = &mut status.default_hours {
-        *hours = call.backend.node.settings().extra.tiered_store_file_reserved_time.into();
+        *hours = call.backend.node.settings().config.tiered_store_file_reserved_time.into();
     }
     json(&status)
 }
@@ -30,7 +30,7 @@ pub fn order(call: &Call) -> Result<Response, Refused> {
     }
     let is_allowed = match order {
         TierOrder::Check { deletes_orphans: false, .. } => true,
-        TierOrder::TakeOver => !backend.node.settings().extra.tiered_store_read_only,
+        TierOrder::TakeOver => !backend.node.settings().config.tiered_store_read_only,
         _ => !tier.report().is_read_only,
     };
     if !is_allowed {

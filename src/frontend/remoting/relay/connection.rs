@@ -95,7 +95,7 @@ impl MemberConnection {
     fn follow_broker(&mut self, member: &MemberService, output: &mut Output) {
         let run = member.run();
         let has_service_address =
-            run.as_ref().is_some_and(|run| !run.service.node().settings().extra.service_address.is_empty());
+            run.as_ref().is_some_and(|run| !run.service.node().settings().config.service_address.is_empty());
         let standing = self.standing.borrow_and_update();
         let broker = BrokerState {
             handling: Handling::of(&standing, &member.own_address),

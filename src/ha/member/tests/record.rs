@@ -75,7 +75,7 @@ fn a_store_that_has_lost_a_segment_tells_each_master_until_it_is_trusted_again()
 
 fn settings(has_flag: bool, role: BrokerRole) -> BrokerSettings {
     let mut settings = BrokerSettings::default();
-    settings.extra.enable_failover = has_flag;
+    settings.config.enable_failover = has_flag;
     settings.config.broker_role = role;
     settings
 }

@@ -251,7 +251,7 @@ impl Scan<'_> {
         let offered = tables.ledgers.read(|book| {
             let ledger = book.of_incarnation(group, incarnation.id);
             let offer = ledger.map(|ledger| (ledger.number, ledger.offer(true, attempts_max, node.now())));
-            let room = book.room(group, node.settings().extra.pop_open_max);
+            let room = book.room(group, node.settings().config.pop_open_max);
             (offer, book.next_in(group, incarnation.id).unwrap_or(0), room)
         });
         let (offer, next, room) = offered.ok_or(BrokerError::PopOnSlave)?;
@@ -272,7 +272,7 @@ impl Scan<'_> {
             // INV-POP-12: a message that the consumer may be unable to read gets a response of its own.
             self.messages = if offer.is_alone { 0 } else { self.messages };
         } else if offer.takes_new && next < incarnation.next && room == 0 {
-            let limit = node.settings().extra.pop_open_max;
+            let limit = node.settings().config.pop_open_max;
             tables.submit(vec![Effect::Report(Report::TableFull { setting: "popOpenMax", limit })]);
             self.later(name, PAUSE_MS);
         } else if offer.takes_new && next < incarnation.next {

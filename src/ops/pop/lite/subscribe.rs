@@ -69,7 +69,7 @@ pub(crate) async fn subscribe(
     let reader = super::reader(&parent, &group, Some(request.client));
     let terms = Terms {
         quota: lite_group.quota,
-        all: node.settings().extra.max_lite_subscription_count,
+        all: node.settings().config.max_lite_subscription_count,
         is_exclusive: lite_group.is_exclusive && !node.env.canary(Canary::LiteNobodyDisplaced),
     };
     let change =

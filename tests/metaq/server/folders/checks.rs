@@ -1,7 +1,8 @@
 //! `metaq store check`, and config files that were edited by hand.
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::nameserver::NameServerSettings;
+use metaq::config::security::SecurityConfig;
 use metaq::proto::remoting::response;
 
 use super::*;
@@ -95,7 +96,15 @@ async fn config_files_with_a_byte_order_mark_are_read() {
             .unwrap();
         }
         let env = real::env();
-        let nameserver = NameServerHandle::start(&env, NameServerSettings::default(), any_port(), root.path());
+        let security = SecurityConfig::default();
+        let nameserver = NameServerHandle::start(
+            &env,
+            NameServerSettings::default(),
+            &security,
+            any_port(),
+            root.path(),
+            Beside::default(),
+        );
         nameserver.await.unwrap().stop().await;
         let (broker, client) = start(root.path(), "autoCreateTopicEnable=false").await;
         assert_eq!(client.send("Orders", "next", &[]).await.queue_offset, MESSAGES);

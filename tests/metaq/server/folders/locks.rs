@@ -4,8 +4,9 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::symlink;
 
 use metaq::Embedded;
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::config::nameserver::NameServerSettings;
+use metaq::config::security::SecurityConfig;
 
 use super::*;
 use crate::support::{bodies, run};
@@ -39,7 +40,7 @@ async fn a_folder_that_is_shared_by_a_link_is_locked() {
     for folder in ["commitlog", "consumequeue", "config"] {
         let second = TempDir::new().unwrap();
         symlink(first.path().join(folder), second.path().join(folder)).unwrap();
-        let started = BrokerHandle::start_with(&real::env(), config(second.path(), ""), any_port()).await;
+        let started = BrokerHandle::start(&real::env(), config(second.path(), ""), any_port(), None).await;
         let error = started.err().expect("a refusal").to_string();
         assert!(error.ends_with(&format!("{folder} is in use by another broker")), "{error}");
     }
@@ -50,7 +51,17 @@ async fn a_folder_that_is_shared_by_a_link_is_locked() {
 async fn a_second_nameserver_on_one_folder_does_not_start() {
     let env = real::env();
     let data = TempDir::new().unwrap();
-    let start = || NameServerHandle::start(&env, NameServerSettings::default(), any_port(), data.path());
+    let security = SecurityConfig::default();
+    let start = || {
+        NameServerHandle::start(
+            &env,
+            NameServerSettings::default(),
+            &security,
+            any_port(),
+            data.path(),
+            Beside::default(),
+        )
+    };
     let first = start().await.unwrap();
     let error = start().await.err().expect("a refusal").to_string();
     assert!(error.contains("kvConfig.json is in use by another NameServer"), "{error}");
@@ -64,7 +75,7 @@ async fn the_lock_holds_within_one_process() {
     let data = TempDir::new().unwrap();
     let first = Embedded::start(&env, data.path(), "").await.unwrap();
     assert!(Embedded::start(&env, data.path(), "").await.is_err());
-    let second = BrokerHandle::start_with(&env, config(data.path(), ""), any_port()).await;
+    let second = BrokerHandle::start(&env, config(data.path(), ""), any_port(), None).await;
     assert!(matches!(second.err().expect("a refusal").downcast_ref(), Some(OpenError::Locked { .. })));
     // The refused starts have opened and closed the lock file.
     assert!(run(&["store", "check", text(data.path())]).says("a broker is running"));
@@ -88,6 +99,6 @@ async fn the_lock_conflicts_with_the_one_of_apaches_broker() {
     assert!(!lock_as_java());
     broker.stop(LIMIT).await.unwrap();
     assert!(lock_as_java());
-    let started = BrokerHandle::start_with(&real::env(), config(root.path(), ""), any_port()).await;
+    let started = BrokerHandle::start(&real::env(), config(root.path(), ""), any_port(), None).await;
     assert!(matches!(started.err().expect("a refusal").downcast_ref(), Some(OpenError::Locked { .. })));
 }

@@ -25,7 +25,7 @@ async fn a_full_disk_refuses_sends(shows_copy_on_write: bool) {
     faults.copies_blocks.store(true, Ordering::Relaxed);
     faults.shows_copy_on_write.store(shows_copy_on_write, Ordering::Relaxed);
     let root = TempDir::new().unwrap();
-    let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
+    let broker = BrokerHandle::start(&env, config(root.path(), ""), any_port(), None).await.unwrap();
     let client = Client::connect(broker.address()).await;
     client.send("Orders", "kept", &[]).await;
     faults.no_free_blocks.store(true, Ordering::Relaxed);

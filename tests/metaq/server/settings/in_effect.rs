@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metaq::config::broker::{BrokerSettings, ExtraConfig};
+use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
 use metaq::config::properties;
 use metaq::proto::remoting::{Command, request};
@@ -75,8 +75,7 @@ async fn a_start_print_and_a_request_agree_on_the_extremes_of_every_key_of_a_bro
         let remark = client.get(update_settings(&accepted)).await.remark.unwrap_or_default();
         let started = Broker::start(&accepted).await;
         let backend = started.backend();
-        let mut running = BrokerSettings::from(backend.node.settings().config.clone());
-        running.extra = ExtraConfig::clone(&backend.node.settings().extra);
+        let running = BrokerSettings::from(backend.node.settings().config.clone());
         assert_same(&taken, given, &print, &remark, [&client.settings().await, &running.to_properties()]);
         started.stop().await;
         ever_taken.extend(taken);

@@ -155,7 +155,7 @@ async fn bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warning() {
     let mut settings = BrokerSettings::default();
     settings.apply("bindAddress=127.0.0.1\nlistenPort=0\nmappedFileSizeCommitLog=4194304\n").unwrap();
     settings.config.store_path_root_dir = text(directory.path()).to_owned();
-    let broker = BrokerHandle::start_with(&real::env(), settings, SocketAddr::from(([0; 4], 0))).await.unwrap();
+    let broker = BrokerHandle::start(&real::env(), settings, SocketAddr::from(([0; 4], 0)), None).await.unwrap();
     assert!(broker.address().ip().is_loopback() && broker.ha_address().unwrap().ip().is_loopback());
     broker.stop(std::time::Duration::from_secs(20)).await.unwrap();
 

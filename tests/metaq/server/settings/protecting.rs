@@ -1,6 +1,6 @@
 //! No key that was meant to protect is passed over, and the keys of Apache's proxy are known.
 
-use metaq::config::broker::{BrokerConfig, BrokerSettings, UpdateError};
+use metaq::config::broker::{BrokerSettings, UpdateError};
 use metaq::config::keys::SetError;
 use metaq::config::nameserver::NameServerSettings;
 
@@ -66,7 +66,6 @@ fn the_limits_of_the_proxy_are_settings_with_ranges() {
         assert_eq!(settings.update(&format!("{key}={last}")).unwrap().now, [key]);
         assert!(settings.set(key, beyond).is_err(), "{key}");
     }
-    assert_eq!(BrokerConfig::default().apply("priorityOrderAsc=true"), Ok(vec![]));
 }
 
 #[test]

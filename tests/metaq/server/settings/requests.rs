@@ -1,9 +1,10 @@
 //! What a request may save.
 
-use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::nameserver::{Beside, NameServerHandle};
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::nameserver::NameServerSettings;
 use metaq::config::properties::BYTES_MAX;
+use metaq::config::security::SecurityConfig;
 use metaq::env::real;
 use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
@@ -33,7 +34,7 @@ async fn a_request_for_a_missing_feature_is_refused() {
     assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "restart required for: bindAddress").await;
     let shown = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
     assert!(String::from_utf8(shown.body).unwrap().contains("bindAddress=127.0.0.2\n"));
-    assert_eq!(broker.backend().node.settings().extra.bind_address, "127.0.0.1");
+    assert_eq!(broker.backend().node.settings().config.bind_address, "127.0.0.1");
 }
 
 #[tokio::test]
@@ -68,7 +69,16 @@ async fn a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
     let env = real::env();
     let directory = TempDir::new().unwrap();
     let settings = NameServerSettings { config_black_list: String::new(), ..NameServerSettings::default() };
-    let nameserver = NameServerHandle::start(&env, settings, ANY.parse().unwrap(), directory.path()).await.unwrap();
+    let nameserver = NameServerHandle::start(
+        &env,
+        settings,
+        &SecurityConfig::default(),
+        ANY.parse().unwrap(),
+        directory.path(),
+        Beside::default(),
+    )
+    .await
+    .unwrap();
     let client = Client::connect(nameserver.address()).await;
     for (body, code, says) in [
         ("bindAddress=not an address", 1, "`bindAddress`"),

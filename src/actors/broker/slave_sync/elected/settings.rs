@@ -28,7 +28,7 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
         let permission = (own.config.broker_permission & !(READ | WRITE)) | read | write;
         take(tables, &[("brokerPermission", &permission.to_string())]).await?;
     }
-    if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.extra.unfinished_retirement) {
+    if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.config.unfinished_retirement) {
         crate::sometimes!("a slave copied the state of an unfinished retirement");
         take(tables, &[(retirement::KEY, line)]).await?;
     }

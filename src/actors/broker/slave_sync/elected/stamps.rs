@@ -94,7 +94,7 @@ pub(crate) async fn news(
                 commits,
                 writable: Some(settings.config.is_writable()),
                 unreadable: !settings.config.is_readable(),
-                retirement: Some(settings.extra.unfinished_retirement.clone()),
+                retirement: Some(settings.config.unfinished_retirement.clone()),
                 group_settings: Some(failover.group_settings.values()),
                 promises: settings.promises.clone(),
                 segment_size: Some(log.store.segment_size()),

@@ -259,7 +259,7 @@ impl Poller {
         }
         if let Some(groups) = groups {
             let listed: BTreeSet<String> = groups.subscription_group_table.keys().cloned().collect();
-            let deleted = tables.groups().follow_stored(groups, anew, &mut effects);
+            let deleted = tables.groups().follow(groups, anew, &mut effects);
             if let Some(modes) = modes {
                 let is_lost = |group: &str| !listed.contains(group) && tables.group_directory.get(group).is_some();
                 tables.modes().follow(modes, is_lost, &mut effects);
