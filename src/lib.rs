@@ -20,12 +20,14 @@
 //! # }
 //! ```
 //!
-//! With `default-features = false, features = ["client"]` the crate leaves out the command line.
+//! With `default-features = false, features = ["client"]` the crate is the client alone. The feature `embedded` adds
+//! [`Embedded`], still without the command line.
 //!
 //! Everything else is private. To read the servers, start with DESIGN.md in the repository, then `src/actors/mod.rs`.
 
 // Only the product's own build can tell that an item is unused: every other one lacks some of its callers.
 #![cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, unused_macros))]
+#![cfg_attr(not(feature = "internals"), warn(unnameable_types))]
 
 // The modules are in layers: each uses only those above it. tests/tidy.rs checks that. The feature `internals` opens
 // some of them to the simulator, the tests, the benchmarks and the fuzz targets.
@@ -39,59 +41,65 @@ pub mod proto;
 mod proto;
 #[cfg(feature = "internals")]
 #[doc(hidden)]
-pub mod config;
+pub mod files;
 #[cfg(not(feature = "internals"))]
+mod files;
+#[cfg(all(feature = "servers", feature = "internals"))]
+#[doc(hidden)]
+pub mod config;
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod config;
+#[cfg(feature = "servers")]
 mod access;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod store;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod store;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod nameserver;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod nameserver;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod controller;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod controller;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod broker;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod broker;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod ha;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod ha;
 #[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod net;
 #[cfg(not(feature = "internals"))]
 mod net;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod actors;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod actors;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod ops;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod ops;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod frontend;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod frontend;
-#[cfg(feature = "internals")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod server;
-#[cfg(not(feature = "internals"))]
+#[cfg(all(feature = "servers", not(feature = "internals")))]
 mod server;
 #[cfg(feature = "internals")]
 #[doc(hidden)]
@@ -117,4 +125,5 @@ pub use admin::simulated;
 #[cfg(feature = "tokio")]
 #[doc(hidden)]
 pub use cli::main;
+#[cfg(feature = "servers")]
 pub use server::Embedded;

@@ -13,6 +13,7 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         "maps",
         "env",
         "proto",
+        "files",
         "config",
         "access",
         "store",
@@ -29,8 +30,8 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
     let mut allowed: BTreeMap<_, _> = (0..).zip(server).map(|(at, module)| (module, server[..at].to_vec())).collect();
     allowed.extend([
         ("net", vec!["env", "proto"]),
-        ("audit", vec!["maps", "proto", "store"]),
-        ("client", vec!["maps", "env", "proto", "store", "net", "audit"]),
+        ("audit", vec!["maps", "proto", "files"]),
+        ("client", vec!["maps", "env", "proto", "files", "net", "audit"]),
         ("admin", [&server[..], &["client"]].concat()),
         ("http", [&server[..], &["client", "admin"]].concat()),
         ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),
@@ -68,7 +69,8 @@ const CHANGES_ROLE: [&str; 3] = [".fence()", ".set_master_registered(", "Promoti
 /// Ways to change a failover member's phase.
 const CHANGES_PHASE: [&str; 2] = ["standing.phase = ", "it.phase = "];
 /// Modules whose code decides and therefore names no runtime.
-const DECIDE: [&str; 9] = ["proto", "access", "store", "nameserver", "controller", "broker", "ha", "config", "audit"];
+const DECIDE: [&str; 10] =
+    ["proto", "files", "access", "store", "nameserver", "controller", "broker", "ha", "config", "audit"];
 /// They panic when nobody reads any more.
 const LOUD: [&str; 4] = [" println!(", " eprintln!(", " print!(", " eprint!("];
 /// The world, which only `env/real` touches.
@@ -219,7 +221,8 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
         if used == "cli" && folder(&source.module()).is_some_and(|own| folder(&path).is_none_or(|other| other > own)) {
             found("a folder of `cli` uses only the folders before it");
         }
-        let is_io = used == "store" && !STORE_VALUES.contains(&item)
+        let is_io = used == "files"
+            || used == "store" && !STORE_VALUES.contains(&item)
             || used == "env" && path.iter().any(|name| ENV_TRAITS.contains(&&**name));
         let is_front_end_io = source.is_front_end_rule() && (is_io || ["net", "actors", "ops"].contains(&used));
         if RULES.contains(&module) && is_io || is_front_end_io {

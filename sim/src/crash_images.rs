@@ -8,8 +8,8 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+use metaq::files::config_file::ConfigFile;
 use metaq::proto::PhysicalOffset;
-use metaq::store::config_file::ConfigFile;
 use metaq::store::{Opened, open};
 
 use crate::disk::{Choose, Odometer};

@@ -12,9 +12,9 @@ use self::journal::Journal;
 pub(crate) use self::journal::Journaled;
 use crate::actors::offloaded::Offloaded;
 use crate::env::{Disk, Env, MANY_ROWS};
+use crate::files::config_file::{ConfigFile, ConfigSaveError, Loaded};
 use crate::proto::body::config_files::ConfigFile as Content;
 use crate::store::Trouble;
-use crate::store::config_file::{ConfigFile, ConfigSaveError, Loaded};
 use crate::store::config_journal::ContentId;
 
 /// The size limit of a config file. 50,000 topics take 15 MB.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::config::encoding::Encoding;
 use crate::config::properties::{self, BYTES_MAX};
 use crate::env::{Disk, OpenMode};
-use crate::store::config_file::sync_names;
+use crate::files::config_file::sync_names;
 
 /// The file in which settings changed at run time are saved.
 pub struct SettingsFile {

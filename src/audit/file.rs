@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::history::Event;
-use crate::store::snapshot::{self, Kind, SnapshotError};
+use crate::files::snapshot::{self, Kind, SnapshotError};
 
 /// The file name extension of history files.
 pub const EXTENSION: &str = "history";

@@ -39,9 +39,13 @@ pub mod transaction;
 
 use std::sync::Arc;
 
+#[cfg(feature = "internals")]
 pub use crate::env::ConnectionId;
+#[cfg(not(feature = "internals"))]
+pub(crate) use crate::env::ConnectionId;
 pub use effect::{Effect, Report};
 pub use errors::BrokerError;
+#[cfg(feature = "internals")]
 pub use pop::PopSnapshot;
 
 /// One queue of one topic on this broker.

@@ -52,6 +52,7 @@ mod compression;
 mod connections;
 mod consumer;
 mod error;
+#[cfg(feature = "servers")]
 #[doc(hidden)]
 pub mod grpc;
 mod follow;

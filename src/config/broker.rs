@@ -17,7 +17,9 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 pub use super::keys::SetError;
 pub(crate) use changes::MOVED_TO;
-pub use changes::{Update, UpdateError, Warning};
+#[cfg(feature = "internals")]
+pub use changes::Warning;
+pub use changes::{Update, UpdateError};
 pub(crate) use effective::{Conflict, InEffect};
 pub use settings::BrokerSettings;
 pub use table::BrokerConfig;

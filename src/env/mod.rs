@@ -1,11 +1,8 @@
-//! Time, network, disk and randomness as traits: [`Clock`], [`Net`], [`Disk`] and [`Rng`].
+//! The seam between metaq and the operating system: time, network, disk and randomness.
 //!
 //! Each server and client gets one [`Env`] at its start, and reaches the operating system only through it.
 //! `real::env()` returns the one for production. The simulator passes its own, so the same source runs over TCP and in
 //! a deterministic simulation.
-//!
-//! The module also has the simulator's hooks ([`Faults`], [`crate::sometimes!`]), and [`LogLimit`], a rate limit for
-//! log lines.
 
 mod bucket;
 mod checked_clock;
@@ -57,6 +54,8 @@ pub(crate) use supervision::{StartError, TaskScope, catch_panic, isolate_connect
 pub(crate) use task::spawn;
 
 pub use clock::Millis;
+#[doc(hidden)]
+pub use identity::Credentials;
 #[cfg(feature = "internals")]
 pub use internals::*;
 #[cfg(not(feature = "internals"))]
@@ -69,11 +68,12 @@ mod internals {
     pub use super::disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
     pub use super::faults::Faults;
     pub use super::faults::{BuggifySite, Canaries, Canary};
-    pub use super::identity::Credentials;
     #[cfg(feature = "sim")]
     pub use super::invariants::mute_invariants;
     pub use super::log_limit::{LogLimit, Pass};
-    pub use super::marks::{MARKS, is_listed, listen, reached};
+    #[cfg(feature = "internals")]
+    pub use super::marks::listen;
+    pub use super::marks::{MARKS, is_listed, reached};
     pub use super::net::{ConnectionId, Executor, Listener, Net, Stream};
     pub use super::points::Point;
     pub use super::rng::Rng;
@@ -114,6 +114,7 @@ pub struct Env {
 
 impl Env {
     /// An environment without injected faults and without a limit of open files.
+    #[doc(hidden)]
     pub fn new(clock: Arc<dyn Clock>, net: Arc<dyn Net>, disk: Arc<dyn Disk>, rng: Arc<dyn Rng>) -> Self {
         Env {
             clock,
@@ -144,6 +145,7 @@ impl Env {
     }
 
     /// The same environment with a source of injected faults; only builds with the feature `sim` ask it.
+    #[cfg(feature = "internals")]
     pub fn with_faults(mut self, faults: Arc<dyn Faults>) -> Self {
         self.faults = Some(faults);
         self
@@ -193,11 +195,13 @@ impl Env {
 
     /// True if the planted bug `canary` is switched on. Constant `false` in the shipped build.
     #[inline]
+    #[doc(hidden)]
     pub fn canary(&self, canary: Canary) -> bool {
         cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.canary(canary))
     }
 
     /// A handle to the planted bugs, for state machines that have no `Env`.
+    #[doc(hidden)]
     pub fn canaries(&self) -> Canaries {
         Canaries::new(self.faults.clone())
     }
@@ -218,6 +222,7 @@ impl Env {
 
     /// True if the rare but legal behaviour at `site` is to happen now. Constant `false` in the shipped build.
     #[inline]
+    #[doc(hidden)]
     pub fn buggify(&self, site: BuggifySite) -> bool {
         cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.buggify(site))
     }

@@ -29,19 +29,22 @@ use crate::env::ConnectionId;
 
 pub use brokers::{MASTER_ID, MinBrokerChange};
 pub(crate) use client_sides::{ClientSides, Sighting};
-pub use kv::{KV_TEXT_BYTES_MAX, KvConfig, KvError, KvTable, ORDER_TOPIC_CONFIG};
+pub use kv::KvConfig;
 pub(crate) use outside::Side;
-pub use registration::{
-    BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, Master, NAME_BYTES_MAX, RegisterError, Registered, Registration,
-};
-pub use requests::{COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY, body_checksum};
+pub use registration::{Master, Registration};
+pub use requests::{COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
 pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};
 pub(crate) use template::ManagedGroup;
-pub use topics::{PERM_READ, PERM_WRITE, Queues};
-pub use views::UnitList;
+#[cfg(feature = "internals")]
+pub use {
+    kv::{KvTable, ORDER_TOPIC_CONFIG},
+    registration::Registered,
+    requests::body_checksum,
+    topics::Queues,
+};
 
 /// I/O that the caller must perform, before it sends the response to the request that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]

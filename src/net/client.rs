@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use super::listener::next_connection_id;
+use super::connection::next_connection_id;
 use super::session::Session;
 use super::{Budget, BudgetOptions, ConnectionHandle, Output, Service};
 use crate::env::{Env, Stream, spawn};

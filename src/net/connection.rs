@@ -3,7 +3,7 @@
 use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -11,6 +11,14 @@ use tokio::sync::{mpsc, oneshot};
 use super::calls::Call;
 use crate::env::{Clock, ConnectionId, ConnectionSlot, Identity};
 use crate::proto::remoting::Command;
+
+/// Numbers connections over all listeners of the process.
+static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
+
+/// Returns a connection id that is unique within this process.
+pub(crate) fn next_connection_id() -> ConnectionId {
+    ConnectionId(NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed))
+}
 
 /// Maximum number of queued requests to the peer. Further ones are refused.
 const QUEUED_MAX: usize = 1024;

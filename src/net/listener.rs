@@ -10,6 +10,7 @@ use anyhow::Context;
 use ractor::concurrency::JoinHandle;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
+use super::connection::next_connection_id;
 use super::session::{End, Malformed, Session};
 use super::{Budget, BudgetOptions, ConnectionHandle, Service, admission};
 use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream, isolate_connection, spawn, spawn_actor};
@@ -20,14 +21,6 @@ const SWEEP_EVERY: Duration = Duration::from_secs(10);
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// How often the same warning about connections is logged, since any peer can open any number of them.
 const LOG_EVERY: Duration = Duration::from_secs(10);
-
-/// Numbers connections over all listeners of the process.
-static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
-
-/// Returns a connection id that is unique within this process.
-pub(crate) fn next_connection_id() -> ConnectionId {
-    ConnectionId(NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed))
-}
 
 /// Limits of a listener.
 #[derive(Clone, Copy, Debug)]

@@ -7,9 +7,12 @@ mod calls;
 mod client;
 mod connection;
 mod dialer;
+#[cfg(feature = "servers")]
 mod entrance;
 mod gauge;
+#[cfg(feature = "servers")]
 mod http2;
+#[cfg(feature = "servers")]
 mod listener;
 mod output;
 mod prefixed;
@@ -25,16 +28,20 @@ pub(crate) mod tls;
 pub(crate) use budget::{Budget, BudgetOptions};
 pub(crate) use client::serve_dialed;
 pub use client::{NoRequests, connect};
+pub(crate) use connection::next_connection_id;
 pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
 pub(crate) use dialer::Dialer;
+#[cfg(feature = "servers")]
 pub(crate) use entrance::{Entrance, EntranceError, TlsMode};
 pub(crate) use gauge::{Charge, Gauge};
+#[cfg(feature = "servers")]
 pub(crate) use http2::Http2Io;
-pub(crate) use listener::next_connection_id;
-pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
+#[cfg(feature = "servers")]
+pub use listener::{ListenerHandle, ListenerOptions};
 pub use output::{Answer, Output};
 pub(crate) use prefixed::Prefixed;
 pub(crate) use remote::{Remote, RemoteLimits};
+#[cfg(feature = "internals")]
 pub use session::Malformed;
 pub(crate) use threads::SessionThreads;
 
@@ -70,6 +77,7 @@ pub trait Service: Send + Sync + 'static {
     }
 
     /// Handles PROXY headers and TLS for the connections. Without one, they are plain TCP.
+    #[cfg(feature = "servers")]
     fn entrance(&self) -> Option<&Arc<Entrance>> {
         None
     }

@@ -7,7 +7,9 @@ pub mod controller;
 pub(crate) mod error_texts;
 pub mod filter;
 pub(crate) mod foreign;
+#[cfg(feature = "servers")]
 pub mod grpc;
+#[cfg(feature = "servers")]
 pub mod ha;
 pub(crate) mod key_pause;
 pub(crate) mod key_queues;

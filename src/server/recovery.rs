@@ -11,9 +11,9 @@ use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::controller;
 use crate::controller::Groups;
 use crate::env::{Env, FileLock, Millis, OpenMode};
+use crate::files::config_file::sync_names;
 use crate::ha::member::record::MemberRecord;
 use crate::store::check::{Extent, extent};
-use crate::store::config_file::sync_names;
 use crate::store::paths;
 
 const STALE_LOG_MS: u64 = 86_400_000;

@@ -15,11 +15,11 @@ use crate::actors::state::Saved;
 use crate::broker::topics::TopicTable;
 use crate::config::broker::BrokerConfig;
 use crate::env::Env;
+use crate::files::config_file::ConfigFile;
 use crate::maps::CollectMap;
 use crate::proto::body::TopicConfigSerializeWrapper;
 use crate::proto::key_queues;
 use crate::proto::message::system::MEMBER_PREFIX;
-use crate::store::config_file::ConfigFile;
 use crate::store::paths;
 
 /// The name of a new store of `metaq up`, or of a machine without a host name.

@@ -8,14 +8,12 @@
 //! space, so that new segments and the index get almost none of it. Its content is meaningless.
 
 use std::io;
-use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use super::consume_queue::ConsumeQueue;
-use super::error::is_out_of_space;
 use super::handle::Store;
-use super::paths;
-use crate::env::{Canary, Disk, OpenMode, Space};
+use crate::env::{Canary, OpenMode, Space};
+use crate::files::ballast::{self, len_of, shed};
 
 /// The limit on the size of the ballast (reserved disk space), which is otherwise two segments: a page for each of
 /// 8,192 queues.
@@ -32,7 +30,7 @@ impl Store {
     pub(super) async fn keep_ballast(&self, space: Space) -> io::Result<()> {
         let bytes = self.ballast_bytes();
         let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.segment_size()).contains(&space.available);
-        let path = paths::ballast(&self.options.root);
+        let path = ballast::path(&self.options.root);
         let is_whole = || self.has_ballast.load(Ordering::Acquire) && len_of(&*self.env.disk, &path) >= bytes;
         if !is_wanted || self.env.canary(Canary::NoBallast) || is_whole() {
             return Ok(());
@@ -46,7 +44,7 @@ impl Store {
     /// Shrinks the ballast file (reserved disk space) by one step if `error` is an out-of-space error. Returns whether
     /// it did, so that a retry may succeed.
     pub fn shed_ballast(&self, error: &io::Error) -> bool {
-        shed(&*self.env.disk, &paths::ballast(&self.options.root), error, self.ballast_bytes() / PIECES)
+        shed(&*self.env.disk, &ballast::path(&self.options.root), error, self.ballast_bytes() / PIECES)
     }
 
     /// Writes a queue's entries to its files, and keeps the newest `keep` in memory too. On a full disk it frees
@@ -63,18 +61,4 @@ impl Store {
     fn ballast_bytes(&self) -> u64 {
         BYTES_MAX.min(2 * self.segment_size())
     }
-}
-
-/// Shrinks the ballast file at `path` by `bytes` if `error` is an out-of-space error. Returns whether it did.
-pub(super) fn shed(disk: &dyn Disk, path: &Path, error: &io::Error, bytes: u64) -> bool {
-    let left = if is_out_of_space(error) { len_of(disk, path) } else { 0 };
-    if left == 0 {
-        return false;
-    }
-    crate::sometimes!("a full disk took space from the ballast");
-    disk.open(path, OpenMode::CreateOrOpen).and_then(|file| file.set_len(left.saturating_sub(bytes))).is_ok()
-}
-
-fn len_of(disk: &dyn Disk, path: &Path) -> u64 {
-    disk.metadata(path).map_or(0, |file| file.len)
 }

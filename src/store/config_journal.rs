@@ -15,8 +15,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::rewrite::rewrite;
-use super::snapshot::{self, Kind};
 use crate::env::{Canaries, Canary, Disk, File, OpenMode, invariant};
+use crate::files::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqCHG", version: 1 };
 

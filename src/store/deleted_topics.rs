@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::config_file::ConfigFile;
 use super::error::OpenError;
 use super::paths;
-use super::snapshot::{self, Kind, SnapshotError};
 use crate::env::{Disk, Env};
+use crate::files::config_file::ConfigFile;
+use crate::files::snapshot::{self, Kind, SnapshotError};
 
 const KIND: Kind = Kind { magic: *b"metaqDEL", version: 1 };
 

@@ -17,8 +17,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
 use crate::env::{Disk, invariant};
+use crate::files::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
 use crate::proto::PhysicalOffset;
 use crate::proto::body::HaRuntimeInfo;
 use crate::proto::ha::switch::{EPOCHS_MAX, Epoch, MasterHandshake};

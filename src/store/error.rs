@@ -8,11 +8,6 @@ use std::sync::Arc;
 use super::index::IndexError;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-/// Whether an error says that there is no space: on the disk, or within a quota.
-pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
-}
-
 /// Whether an error says that too many files are open. `io::ErrorKind` has no variant for that.
 pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
     const ENFILE: i32 = 23;
@@ -286,6 +281,7 @@ pub enum Refusal {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::files::ballast::is_out_of_space;
 
     #[test]
     fn an_error_keeps_its_first_path_and_its_kind() {

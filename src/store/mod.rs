@@ -1,4 +1,4 @@
-//! The store: commit log, consume queues, index, recovery, config files.
+//! The store: commit log, consume queues, index and recovery.
 //!
 //! ```text
 //!            AppendBatch ─► LogWriter ─► segments ─┐            one writer, owned by one actor
@@ -16,7 +16,6 @@ pub mod check;
 pub mod checkpoint;
 mod cold;
 mod commit_log;
-pub mod config_file;
 pub mod config_journal;
 pub mod consume_queue;
 mod damage;
@@ -54,7 +53,6 @@ mod rewrite;
 mod segment;
 pub(crate) mod segment_size;
 mod seldom;
-pub mod snapshot;
 mod state;
 mod system_topic;
 pub(crate) mod tier;
@@ -66,20 +64,26 @@ mod writer;
 pub use crate::env::trouble::Trouble;
 pub use batch::{AppendBatch, AppendItem, AppendResult, GroupId, Stored, TagsCode};
 pub(crate) use cold::Wait;
-pub use consume_queue::{CQ_UNIT_SIZE, ConsumeQueue, QueueEntry, Waiter, WaiterId};
+pub use consume_queue::{ConsumeQueue, QueueEntry, WaiterId};
 pub use deduplication::{Deduplication, UniqueSend};
 pub use dispatcher::{Dispatched, Dispatcher};
 pub use error::{OpenError, Refusal, StoreError};
-pub use handle::{Statistics, Store};
+pub use handle::Store;
 pub use index::{KeyHasher, KeyHashes, key_hashes};
 pub(crate) use one_message::Presence;
 pub use options::{FlushMode, StoreOptions};
 pub use query::QueryAnswer;
 pub use read::{EntryForFilter, MessageFilter, Portion, ReadLimits, ReadOutcome, ReadStatus};
-pub use recovery::{Opened, RecoveryReport, Repair, open};
+pub use recovery::Opened;
 pub(crate) use system_topic::SystemTopic;
 pub use time_search::Boundary;
 pub use writer::{JobDone, LogWriter, Progress, ReplicateError, Split, SyncDone};
+#[cfg(feature = "internals")]
+pub use {
+    consume_queue::CQ_UNIT_SIZE,
+    handle::Statistics,
+    recovery::{RecoveryReport, Repair, open},
+};
 
 #[cfg(test)]
 mod tests;

@@ -15,14 +15,15 @@ use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 
-use super::config_file::ConfigFile;
 use super::consume_queue::search::first_unexpired;
 use super::consume_queue::{ConsumeQueue, QueueExtent};
-use super::error::{OpenError, is_out_of_space};
+use super::error::OpenError;
 use super::handle::Store;
 use super::paths;
-use super::snapshot::{self, Kind};
 use crate::env::Env;
+use crate::files::ballast::is_out_of_space;
+use crate::files::config_file::ConfigFile;
+use crate::files::snapshot::{self, Kind};
 use crate::proto::body::ExpiredQueues;
 
 const KIND: Kind = Kind { magic: *b"metaqEND", version: 1 };

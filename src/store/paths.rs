@@ -58,11 +58,6 @@ pub fn lite_dir(root: &Path) -> PathBuf {
     root.join("lite")
 }
 
-/// The file that reserves space for use on a full disk, see [`super::ballast`]; RocketMQ ignores it.
-pub fn ballast(root: &Path) -> PathBuf {
-    root.join("ballast")
-}
-
 /// The marker file that exists while the store is open. If a start finds it, the last exit was unclean.
 pub fn abort(root: &Path) -> PathBuf {
     root.join("abort")

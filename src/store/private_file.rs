@@ -3,8 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::config_file::sync_names;
 use crate::env::Disk;
+use crate::files::config_file::sync_names;
 
 /// Replaces the file. After a crash at any point it holds the old content or the new.
 pub(crate) async fn save(disk: &dyn Disk, path: &Path, content: &[u8]) -> io::Result<()> {

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::consume_queue::{ConsumeQueue, QueueExtent};
-use super::snapshot::{self, Kind, SnapshotError};
 use crate::env::Millis;
+use crate::files::snapshot::{self, Kind, SnapshotError};
 
 const KIND: Kind = Kind { magic: *b"metaqCQT", version: 1 };
 

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::config_file::ConfigFile;
 use super::handle::Store;
 use super::options::StoreOptions;
 use super::paths;
 use crate::env::{Disk, invariant};
+use crate::files::config_file::ConfigFile;
 
 /// RocketMQ's default, and the largest size that is chosen.
 pub(crate) const DEFAULT: u64 = 1 << 30;

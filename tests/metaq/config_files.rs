@@ -5,7 +5,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use metaq::store::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
+use metaq::files::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
 
 use crate::mem_disk::{MemDisk, Op, now};
 

@@ -15,6 +15,7 @@ CORE = (
     "actors/",
     "broker/",
     "controller/",
+    "files/",
     "ha/",
     "nameserver/",
     "ops/",

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use metaq::config::broker::{BrokerRole, FlushDiskType};
 use metaq::env::{Metadata, Millis, Space};
+use metaq::files::snapshot::{self, Kind};
 use metaq::proto::body::{DelayOffsetSerializeWrapper, from_slice};
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
 use metaq::store::CQ_UNIT_SIZE;
 use metaq::store::checkpoint::Checkpoint;
-use metaq::store::snapshot::{self, Kind};
 use metaq::store::timer::{UNIT_SIZE, Unit};
 
 use super::tap::Tap;

@@ -21,10 +21,12 @@ mod session;
 mod standby;
 mod state;
 
-pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
+pub use super::log_writer::{LogSignal, Quorum};
 pub(crate) use authentication::SlaveAuthentication;
-pub use master::{HaMaster, HaMasterHandle, HaOptions};
+pub use master::{HaMasterHandle, HaOptions};
 pub(crate) use member::{Followed, SettingsCopy};
-pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
+pub use replica::{Leader, ReplicaArguments, ReplicaHandle};
 pub(crate) use standby::StandbyCopy;
 pub use state::{FollowState, HaState, HaStatus};
+#[cfg(feature = "internals")]
+pub use {super::log_writer::QuorumLimits, replica::Replica};

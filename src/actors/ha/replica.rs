@@ -21,8 +21,8 @@ use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, Followed, HaState, SettingsCopy};
 use crate::actors::log_writer::{Change, LogWriterHandle};
 use crate::env::{Canary, Millis, Retry, spawn, spawn_actor};
+use crate::files::config_file::ConfigSaveError;
 use crate::ha::follower::{FollowError, Protocol};
-use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
 
 /// How long a connection attempt may take.

@@ -8,13 +8,13 @@ use super::member::MemberState;
 use super::{HaOptions, LogSignal, Quorum, SlaveAuthentication};
 use crate::broker::role::Role;
 use crate::env::{Canary, Env, Stream};
+use crate::files::config_file::ConfigSaveError;
 use crate::ha::LogView;
 use crate::ha::replicas::SlaveView;
 use crate::net::EntranceError;
 use crate::proto::PhysicalOffset;
 use crate::proto::ha::switch::Epoch;
 use crate::store::Store;
-use crate::store::config_file::ConfigSaveError;
 use crate::store::epoch::{EpochFile, Epochs};
 
 /// The state of a slave's replication from its master.

@@ -37,7 +37,7 @@ use crate::store::{
 };
 
 use following::PendingLogChange;
-pub use following::{Change, Replicate, Replicated};
+pub use following::{Change, Replicate};
 pub use handle::LogWriterHandle;
 use handle::PendingBatch;
 pub(crate) use quorum::NotConfirmed;

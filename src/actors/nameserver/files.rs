@@ -9,9 +9,9 @@ use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Disk, Env, FileLock};
+use crate::files::config_file::{ConfigFile, Loaded, sync_names};
 use crate::nameserver::{Effect, KvConfig};
 use crate::proto::body::config_files::from_file;
-use crate::store::config_file::{ConfigFile, Loaded, sync_names};
 
 /// The size limit of the KV config file.
 const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;

@@ -9,9 +9,9 @@ use anyhow::{Context, Result};
 
 use super::{LEN_MAX, Saved};
 use crate::env::{Canary, Env, Threshold};
+use crate::files::config_file::ConfigFile;
 use crate::proto::body::config_files::ConfigFile as Content;
 use crate::proto::body::{DataVersion, from_slice, to_vec};
-use crate::store::config_file::ConfigFile;
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 use crate::store::paths;
 

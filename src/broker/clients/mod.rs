@@ -20,7 +20,7 @@ use super::{ConnectionId, Effect, Report};
 
 pub use compensation::PullSubscriptions;
 pub use conflict::Conflict;
-pub use consumers::{ConsumerGroups, GroupInfo, Member, Registration, Subscribed, Subscription};
+pub use consumers::{ConsumerGroups, Member, Registration, Subscribed, Subscription};
 pub(crate) use consumers::{CopiedSubscription, GroupFilters, RetryLimit};
 pub use heartbeat::{HeartbeatReply, HeartbeatTables, UNIT_SUBSCRIPTION, on_heartbeat};
 pub use notices::{Notices, TELL_EVERY_MS};

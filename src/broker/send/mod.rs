@@ -22,7 +22,9 @@ use super::role::Role;
 use super::timer::{DueSecond, TimerRules};
 use super::topics::TopicView;
 
-pub use plan::{BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target, stamps};
+#[cfg(feature = "internals")]
+pub use plan::BatchItem;
+pub use plan::{BatchPlan, EntryCode, SendPlan, Target, stamps};
 use plan::{Delay, Half, Lite, SHARED_MAX};
 use scan::{Found, OF_A_RETRY, RESERVED};
 

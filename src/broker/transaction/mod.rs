@@ -37,6 +37,5 @@ pub use ledger::{
     CheckRules, Due, DueKind, End, Half, HalfLedger, Patience, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
 };
 pub use records::{
-    HalfError, HalfFacts, OP_FLAG_ROLLBACK, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits,
-    transaction_of,
+    OP_FLAG_ROLLBACK, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits, transaction_of,
 };

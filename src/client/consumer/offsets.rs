@@ -9,9 +9,9 @@ use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::rules::start::ConsumeFrom;
 use crate::env::Env;
+use crate::files::config_file::{ConfigFile, Loaded};
 use crate::proto::body::config_files::from_file;
 use crate::proto::body::{ResetOffsetBody, to_vec_pretty};
-use crate::store::config_file::{ConfigFile, Loaded};
 
 /// The longest offsets file that is read.
 const FILE_LEN_MAX: u64 = 64 * 1024 * 1024;

@@ -10,7 +10,10 @@ mod file_system;
 mod mapping;
 mod net;
 mod page_cache;
+#[cfg(feature = "servers")]
+#[doc(hidden)]
 pub mod poll;
+#[doc(hidden)]
 pub mod process;
 mod residency;
 mod rng;

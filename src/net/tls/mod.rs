@@ -8,7 +8,9 @@ mod authority;
 mod client;
 mod expiry;
 mod pem;
+#[cfg(feature = "servers")]
 pub(crate) mod self_signed;
+#[cfg(feature = "servers")]
 mod server;
 mod stream;
 
@@ -26,6 +28,7 @@ use rustls::time_provider::TimeProvider;
 pub(crate) use authority::Authority;
 pub(crate) use client::{ClientOptions, Connector};
 pub(crate) use expiry::Expiry;
+#[cfg(feature = "servers")]
 pub(crate) use server::{ClientAuth, Port, ServerOptions, ServerTls};
 
 use crate::env::Clock;

@@ -13,6 +13,7 @@ pub mod config_files;
 pub mod connection;
 pub mod data_version;
 pub(crate) mod dead_letters;
+#[cfg(feature = "internals")]
 pub mod fuzzing;
 pub mod group;
 pub(crate) mod group_history;
@@ -56,13 +57,15 @@ pub use queue::{
     LockBatchRequestBody, LockBatchResponseBody, MessageQueue, MessageQueueAssignment, MessageRequestMode,
     QueryAssignmentRequestBody, QueryAssignmentResponseBody, SetMessageRequestModeRequestBody,
 };
-pub use register::{RegisterBrokerBody, RegisterBrokerError};
+pub use register::RegisterBrokerBody;
+#[cfg(feature = "internals")]
+pub use register::RegisterBrokerError;
 pub use route::{BrokerData, BrokerMemberGroup, ClusterInfo, QueueData, TopicRouteData};
 pub(crate) use small::KV_DIGESTS;
 pub use small::{GroupList, KvTable, TopicList};
 pub use stats::{
-    BrokerStatsData, BrokerStatsItem, ConsumeStats, ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody,
-    QueueTimeSpan, TopicOffset, TopicStatsTable,
+    BrokerStatsData, ConsumeStats, ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody, TopicOffset,
+    TopicStatsTable,
 };
 pub use topic::{
     DeletedTopics, ExpiredQueues, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper, TopicFilterType,

@@ -5,13 +5,14 @@
 
 mod compiled;
 mod expression;
+#[cfg(feature = "internals")]
 pub mod fuzzing;
 mod module_call;
 pub mod sql;
 mod subscription;
 
 pub use compiled::{Filter, FilterError};
-pub use expression::{TagExpressionError, TagFilter, parse_tags};
-pub use module_call::ModuleCall;
-pub use sql::{Sql, SqlError};
+pub use expression::parse_tags;
+#[cfg(feature = "internals")]
+pub use sql::Sql;
 pub use subscription::{ExpressionType, SubscriptionData};

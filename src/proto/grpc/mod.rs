@@ -7,6 +7,7 @@ pub(crate) mod authority;
 pub mod code;
 mod declare;
 pub mod frame;
+#[cfg(feature = "internals")]
 pub mod fuzzing;
 pub(crate) mod handles;
 pub(crate) mod headers;

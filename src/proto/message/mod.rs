@@ -8,6 +8,7 @@
 pub mod batch;
 pub mod delay_levels;
 pub mod encode;
+#[cfg(feature = "internals")]
 pub mod fuzzing;
 pub mod hash;
 pub mod ids;
@@ -26,8 +27,9 @@ pub mod trace;
 mod view;
 
 pub use delay_levels::DelayLevels;
-pub use encode::{EncodeError, NewRecord, encode_record, patch_offsets};
-pub use properties::Edit;
+pub use encode::{NewRecord, encode_record, patch_offsets};
 pub use recall_handle::RecallHandle;
-pub use record::{BodyCrc, Parsed, RecordError, RecordView, parse};
+pub use record::{BodyCrc, Parsed, RecordView, parse};
 pub use unique_key::UniqueKeys;
+#[cfg(feature = "internals")]
+pub use {encode::EncodeError, properties::Edit, record::RecordError};

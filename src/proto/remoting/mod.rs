@@ -10,6 +10,7 @@ mod command;
 mod ext;
 mod ext_list;
 pub mod frame;
+#[cfg(feature = "internals")]
 pub mod fuzzing;
 mod head;
 mod json;
@@ -25,16 +26,16 @@ mod writer;
 pub use answer::{Response, ResponseFrame, encode_response};
 pub(crate) use binary::with_lossy_values;
 pub use codes::{own_request, request, response};
-pub use command::{Command, EncodeError};
+pub use command::Command;
 pub(crate) use ext::beginning;
-pub use ext::{ExtField, ExtFields, ExtSink, FieldError, MAX_EXT_FIELDS, ToExt};
-pub use ext_list::ExtList;
-pub use frame::{FrameError, RawFrame, Serialization};
-pub use head::{FLAG_ONEWAY, FLAG_RESPONSE, Head, HeadError};
+pub use ext::{ExtFields, ExtSink, FieldError, MAX_EXT_FIELDS, ToExt};
+pub use frame::{RawFrame, Serialization};
+pub use head::{Head, HeadError};
 pub use language::Language;
 pub(crate) use reason::Reason;
 pub use text::Text;
-pub use writer::ExtWriter;
+#[cfg(feature = "internals")]
+pub use {command::EncodeError, frame::FrameError};
 
 #[cfg(test)]
 mod reference;

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::env::{Disk, FileLock, offload};
+use crate::files::config_file::sync_names;
 use crate::ha::standby::known::{FORMAT, KnownCluster};
-use crate::store::config_file::sync_names;
 use crate::store::{parked, paths, private_file};
 
 const GROUPS_BYTES_MAX: usize = 64 << 20;

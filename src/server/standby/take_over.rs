@@ -8,8 +8,8 @@ use super::folder::{Folder, file_name, move_entries, move_path};
 use crate::config::group_layout::{self, GROUPS_MAX};
 use crate::controller::Groups;
 use crate::env::{Env, FileLock};
+use crate::files::config_file::sync_names;
 use crate::ha::standby::known::KnownCluster;
-use crate::store::config_file::sync_names;
 use crate::store::paths;
 
 /// The subfolder of a data directory for stores whose broker names do not follow the naming of `metaq up --groups`.

@@ -19,7 +19,9 @@ use std::sync::Arc;
 
 use self::log::LogReader;
 use self::queues::QueueChecker;
-pub use self::report::{CheckReport, Finding, Severity};
+#[cfg(feature = "internals")]
+pub use self::report::Finding;
+pub use self::report::{CheckReport, Severity};
 use super::checkpoint::{CHECKPOINT_LEN, Checkpoint};
 use super::epoch::EpochFile;
 use super::index::IndexGeometry;

@@ -20,10 +20,10 @@ mod query;
 mod service;
 
 pub(crate) use feed::HashedRecord;
-pub use file::{IndexFile, IndexFileError, IndexFull};
 pub use keys::{IndexRecord, KeyHasher, KeyHashes, key_hash, key_hashes};
-pub use layout::{ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, SLOT_SIZE};
-pub use load::IndexLoadReport;
+pub use layout::{ENTRY_SIZE, HEADER_SIZE, IndexEntry, IndexGeometry, IndexHeader, SLOT_SIZE};
 pub use merge::Progress;
-pub use query::{KeyAnswer, KeyQuery, QUERY_RECORDS_MAX};
+pub use query::{KeyQuery, QUERY_RECORDS_MAX};
 pub use service::{IndexError, IndexOptions, IndexService};
+#[cfg(feature = "internals")]
+pub use {file::IndexFile, load::IndexLoadReport};

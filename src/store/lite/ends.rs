@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::store::snapshot::{self, Kind};
+use crate::files::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqLTE", version: 1 };
 

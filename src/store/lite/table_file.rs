@@ -10,7 +10,7 @@ use super::run::Run;
 use super::table::SavedIncarnation;
 use super::{Lite, PIECE};
 use crate::env::{Disk, OpenMode};
-use crate::store::snapshot::{self, Kind};
+use crate::files::snapshot::{self, Kind};
 
 const KIND: Kind = Kind { magic: *b"metaqLTT", version: 1 };
 /// The size of the read buffer, which exceeds that of any encoded [`Part`].

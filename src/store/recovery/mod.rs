@@ -23,14 +23,16 @@ pub(crate) use open::admit;
 pub(super) use open::forget_queue_table;
 pub use open::{Opened, open};
 pub use plan::Exit;
-pub use report::{QueueName, RecoveryReport, Repair};
+#[cfg(feature = "internals")]
+pub use report::QueueName;
+pub use report::{RecoveryReport, Repair};
 
 use super::checkpoint::Checkpoint;
 use super::commit_log::Segments;
 use super::consume_queue::{ConsumeQueue, QueueEntry, QueueFiles};
 use super::deleted_topics::Ends;
 use super::derive;
-use super::error::{OpenError, is_out_of_space};
+use super::error::OpenError;
 use super::index::{IndexGeometry, IndexOptions, IndexService};
 use super::old_ends::OldEnd;
 use super::options::StoreOptions;
@@ -38,6 +40,7 @@ use super::paths;
 use super::queue_table::QueueTable;
 use super::queues::Queues;
 use crate::env::{Canary, Env, Millis, debug_invariant, invariant};
+use crate::files::ballast::is_out_of_space;
 use crate::proto::PhysicalOffset;
 use crate::proto::message::record::BodyCrc;
 use log_end::LogEnd;

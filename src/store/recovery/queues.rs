@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use super::plan::Exit;
 use super::report::{QueueName, Repair};
+use crate::files::ballast::is_out_of_space;
 use crate::proto::message::record::OVERHEAD_V1;
 use crate::store::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue, QueueEntry, QueueExtent, QueueFiles};
-use crate::store::error::is_out_of_space;
 
 /// Entries are compared and written in pieces of this many.
 const PIECE: usize = 256;

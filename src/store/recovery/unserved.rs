@@ -11,10 +11,10 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::env::{DirEntry, Disk, Millis, OpenMode};
+use crate::files::config_file::ConfigFile;
 use crate::proto::body::config_files::from_file;
 use crate::proto::message::names::LMQ_PREFIX;
 use crate::proto::message::system::TIMER_TOPIC;
-use crate::store::config_file::ConfigFile;
 use crate::store::error::OpenError;
 use crate::store::paths;
 

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::TierError;
 use super::block::{Flaw, seal_value, unseal_value};
 use crate::env::Millis;
+use crate::files::snapshot::Kind;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::tier::{LogRange, Object};
 use crate::store::Store;
-use crate::store::snapshot::Kind;
 
 pub(super) const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
 

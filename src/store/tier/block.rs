@@ -9,7 +9,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::store::snapshot::{self, Kind, SnapshotError};
+use crate::files::snapshot::{self, Kind, SnapshotError};
 
 const HEAD_LEN: usize = 8;
 const CRC_LEN: usize = 4;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::env::{Bucket, BucketCall, BucketError, Disk, Env, Listed, OpenMode, offload};
-use crate::store::config_file::needs_no_sync;
+use crate::files::config_file::needs_no_sync;
 
 /// The suffix of a temporary file that is being written.
 const UNFINISHED: &str = "unfinished";

@@ -8,11 +8,11 @@ use super::index::{self, HEAD, POSITIONS, Place, QUEUES};
 use super::journal::{self, CHANGE, Part};
 use super::{Backup, Block, BlockEntry, Head, PositionPage, QueueIndex, backup};
 use crate::env::Millis;
+use crate::files::snapshot::{self, Kind};
 use crate::proto::PhysicalOffset;
 use crate::proto::message::{BodyCrc, record};
 use crate::proto::tier::{Added, Catalog, Change, LogRange};
 use crate::store::epoch::Epochs;
-use crate::store::snapshot::{self, Kind};
 
 /// Separates the sections of a fuzz input. Unlike a length prefix, it stays valid when the fuzzer inserts bytes.
 const SEPARATOR: &[u8] = b"\n--\n";

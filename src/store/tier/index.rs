@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::block::{Flaw, seal_value, unseal_value};
 use crate::env::Millis;
+use crate::files::snapshot::{Kind, SnapshotError};
 use crate::proto::tier::{LogRange, QueueName};
-use crate::store::snapshot::{Kind, SnapshotError};
 
 pub(super) const HEAD: Kind = Kind { magic: *b"metaqTIH", version: 1 };
 pub(super) const QUEUES: Kind = Kind { magic: *b"metaqTIQ", version: 1 };

@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 
 use super::{Flaw, TierError};
 use crate::env::Threshold;
+use crate::files::snapshot::{self, Kind};
 use crate::proto::message::system;
 use crate::proto::tier::Change;
-use crate::store::snapshot::{self, Kind};
 use crate::store::{AppendBatch, Store, SystemTopic};
 
 const VERSION: u8 = 1;

@@ -12,9 +12,9 @@ use futures::future::{Either, select};
 
 use super::Flaw;
 use crate::env::{Bucket, BucketCall, BucketError, Env, Listed, Retry, offload};
+use crate::files::snapshot::SnapshotError;
 use crate::proto::tier::{Name, Object};
 use crate::store::StoreError;
-use crate::store::snapshot::SnapshotError;
 
 /// The base timeout of one request to the bucket. The transfer time at [`BYTES_PER_MS`] is added to it.
 const LIMIT_MS: u64 = 10_000;

@@ -5,8 +5,8 @@ use bytes::Bytes;
 
 use super::block::{seal_value, unseal_value};
 use super::{Objects, TierError};
+use crate::files::snapshot::Kind;
 use crate::proto::tier::{Name, Object, TierRetentionPolicy};
-use crate::store::snapshot::Kind;
 
 const KIND: Kind = Kind { magic: *b"metaqTCH", version: 1 };
 

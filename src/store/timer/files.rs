@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use super::{UNIT_SIZE, Unit, UnitLog, UnitPosition};
 use crate::env::{Canaries, Disk, File, OpenMode};
-use crate::store::error::{at_path, is_out_of_space};
+use crate::files::ballast::is_out_of_space;
+use crate::store::error::at_path;
 use crate::store::paths;
 use crate::store::rewrite::rewrite;
 

@@ -10,7 +10,9 @@ mod unit;
 
 use std::io;
 
-pub use files::{FILE_SIZE, TimerLog};
+#[cfg(feature = "internals")]
+pub use files::FILE_SIZE;
+pub use files::TimerLog;
 pub use scan::LogScan;
 pub use unit::{Pending, PendingKind, TimerCheckpoint, UNIT_SIZE, Unit, UnitPosition};
 

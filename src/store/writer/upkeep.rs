@@ -13,12 +13,13 @@ use super::append::KEPT_ENTRIES;
 use super::lengths::Lengths;
 use crate::env::trouble::Trouble;
 use crate::env::{BoxFuture, Canary, Env, Millis, Threshold, offload_if_many};
+use crate::files::ballast::is_out_of_space;
+use crate::files::config_file::ConfigFile;
 use crate::proto::PhysicalOffset;
 use crate::store::Store;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
-use crate::store::config_file::ConfigFile;
 use crate::store::consume_queue::ConsumeQueue;
-use crate::store::error::{Refusal, StoreError, is_out_of_space};
+use crate::store::error::{Refusal, StoreError};
 use crate::store::segment::Segment;
 
 /// The most queues whose entries are written to their files in one call of [`LogWriter::maintain`].

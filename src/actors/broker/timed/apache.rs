@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use crate::broker::timer::DueSecond;
 use crate::env::{Clock, Millis, OpenMode};
+use crate::files::config_file::ConfigFile;
 use crate::net::ConnectionHandle;
 use crate::proto::QueueOffset;
 use crate::proto::body::{KvTable, from_slice};
 use crate::proto::remoting::{Command, request, response};
 use crate::store::Store;
-use crate::store::config_file::ConfigFile;
 use crate::store::timer::{Pending, PendingKind};
 
 /// The length of `config/timercheck`. RocketMQ maps the whole file.

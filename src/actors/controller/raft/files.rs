@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::formats::{Ballot, Image, Place, Record, is_sequence};
 use crate::env::{Disk, FileLock, OpenMode, offload};
-use crate::store::config_file::sync_names;
-use crate::store::snapshot::{self, CONTENT_LEN_MAX, Kind, SnapshotError};
+use crate::files::config_file::sync_names;
+use crate::files::snapshot::{self, CONTENT_LEN_MAX, Kind, SnapshotError};
 
 const KIND: Kind = Kind { magic: *b"mqRaftSt", version: 1 };
 const STATE: &str = "state";

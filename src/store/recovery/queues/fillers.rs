@@ -3,8 +3,8 @@
 use std::io;
 
 use super::{QueueReplay, UNIT};
+use crate::files::ballast::is_out_of_space;
 use crate::store::consume_queue::{QueueEntry, QueueFiles};
-use crate::store::error::is_out_of_space;
 use crate::store::recovery::report::Repair;
 
 impl QueueReplay {

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
 use metaq::env::{Disk, Env};
+use metaq::files::snapshot::{self, Kind};
 use metaq::store::checkpoint::Checkpoint;
-use metaq::store::snapshot::{self, Kind};
 use metaq::store::{FlushMode, OpenError, Opened, StoreOptions, open};
 
 use super::disk::{Call, Watch, WatchedDisk};

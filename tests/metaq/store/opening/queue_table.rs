@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use metaq::store::snapshot::{self, Kind};
+use metaq::files::snapshot::{self, Kind};
 use metaq::store::{CQ_UNIT_SIZE, Repair};
 use serde::{Deserialize, Serialize};
 

@@ -181,7 +181,7 @@ impl ConfigFile {
 
     /// Lets saves succeed on a full disk, with the space that the store in `root` has reserved.
     pub(crate) fn with_ballast_of(self, root: &Path) -> ConfigFile {
-        ConfigFile { ballast: Some(super::paths::ballast(root)), ..self }
+        ConfigFile { ballast: Some(super::ballast::path(root)), ..self }
     }
 
     /// [`ConfigFile::open`] for a file without which no message is lost. If it and its backup are unusable, both are
