@@ -27,7 +27,6 @@
 
 // Only the product's own build can tell that an item is unused: every other one lacks some of its callers.
 #![cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, unused_macros))]
-#![cfg_attr(not(feature = "internals"), warn(unnameable_types))]
 
 // The modules are in layers: each uses only those above it. tests/tidy.rs checks that. The feature `internals` opens
 // some of them to the simulator, the tests, the benchmarks and the fuzz targets.

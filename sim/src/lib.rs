@@ -43,6 +43,7 @@ mod ledger;
 mod logs;
 mod manual;
 pub mod marks;
+pub mod model;
 pub mod net;
 mod pairs;
 pub mod payload;
@@ -80,5 +81,3 @@ pub mod well_known;
 pub mod why;
 pub mod workload;
 pub mod world;
-
-pub use metaq::audit::model;

@@ -184,11 +184,6 @@ impl Listing {
         Listing { columns: fields.iter().map(column).collect(), rows, empty }
     }
 
-    /// The value of a row's column.
-    pub fn cell<'a>(&self, row: &'a [Cell], key: &str) -> &'a Cell {
-        self.position(key).map_or(&Cell::None, |at| &row[at])
-    }
-
     /// Changes a column's title. An empty title hides the column in the table.
     pub fn titled(mut self, key: &str, title: &'static str) -> Listing {
         let at = self.position(key).expect("the record has this field");

@@ -218,6 +218,7 @@ impl Merged {
     }
 
     /// The process that sent a message, or `None` if the sender recorded no history.
+    #[cfg(test)]
     pub fn sender(&self, message: Message) -> Option<&Process> {
         let index = usize::try_from(message / PROCESS_STEP).ok()?.checked_sub(1)?;
         self.processes.get(index)

@@ -18,5 +18,4 @@ pub mod history;
 pub mod judge;
 pub mod mark;
 pub mod merge;
-pub mod model;
 pub mod report;

@@ -192,6 +192,7 @@ pub struct Received {
 
 impl Received {
     /// Copies a message out of a record of broker `broker`.
+    #[doc(hidden)]
     pub fn of_record(broker: &str, record: &RecordView<'_>) -> Received {
         Origin::new(broker, record).message(record).into_unpacked()
     }

@@ -52,9 +52,11 @@ mod compression;
 mod connections;
 mod consumer;
 mod error;
-#[cfg(feature = "servers")]
+#[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
 pub mod grpc;
+#[cfg(all(feature = "servers", not(feature = "internals")))]
+pub(crate) mod grpc;
 mod follow;
 mod instance;
 mod keys;
@@ -76,7 +78,17 @@ mod trace;
 mod unpacking;
 
 pub use crate::env::Credentials;
-pub use crate::proto::body::MessageQueue;
+pub use crate::proto::body::client::ConsumeResult;
+pub use crate::proto::body::group::{CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicyType};
+pub use crate::proto::body::stats::BrokerStatsItem;
+pub use crate::proto::body::{
+    BrokerData, BrokerStatsData, ClusterInfo, Connection, ConsumeFromWhere, ConsumeMessageDirectlyResult, ConsumeType,
+    ConsumerConnection, GroupRetryPolicy, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo, MessageModel,
+    MessageQueue, MessageRequestMode, OffsetWrapper, ProducerConnection, QueueData, SetMessageRequestModeRequestBody,
+    SimpleSubscriptionData, SubscriptionGroupConfig, TopicConfig, TopicFilterType, TopicOffset, TopicRouteData,
+    TopicStatsTable,
+};
+pub use crate::proto::filter::{ExpressionType, SubscriptionData};
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
 pub(crate) use admin::{Controllers, IN_FLIGHT, KnownGroups, RunningInfo, Wanted};

@@ -109,6 +109,7 @@ impl Recorder {
     }
 
     /// Records an event from outside this library's producers and consumers.
+    #[doc(hidden)]
     pub fn add(&self, event: Event) {
         self.add_all([event]);
     }

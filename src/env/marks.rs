@@ -12,6 +12,7 @@ pub use list::MARKS;
 static LISTENER: OnceLock<fn(&'static str)> = OnceLock::new();
 
 /// Sets the function that is called whenever a mark is reached. Only the first call has an effect.
+#[cfg(feature = "internals")]
 pub fn listen(listener: fn(&'static str)) {
     let _ = LISTENER.set(listener);
 }

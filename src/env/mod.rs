@@ -201,8 +201,7 @@ impl Env {
     }
 
     /// A handle to the planted bugs, for state machines that have no `Env`.
-    #[doc(hidden)]
-    pub fn canaries(&self) -> Canaries {
+    pub(crate) fn canaries(&self) -> Canaries {
         Canaries::new(self.faults.clone())
     }
 
@@ -222,8 +221,7 @@ impl Env {
 
     /// True if the rare but legal behaviour at `site` is to happen now. Constant `false` in the shipped build.
     #[inline]
-    #[doc(hidden)]
-    pub fn buggify(&self, site: BuggifySite) -> bool {
+    pub(crate) fn buggify(&self, site: BuggifySite) -> bool {
         cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.buggify(site))
     }
 }

@@ -211,6 +211,7 @@ impl ConfigFile {
 
     /// The number of failed saves since the start, for a metric. Operators need to see them, since unsaved changes are
     /// lost on restart.
+    #[cfg(feature = "internals")]
     pub fn failed_saves(&self) -> u64 {
         self.failed_saves
     }

@@ -38,6 +38,7 @@ pub struct KvConfig {
 
 impl KvConfig {
     /// Reads the text of `kvConfig.json`: `{"configTable":{"<namespace>":{"<key>":"<value>"}}}`.
+    #[cfg(feature = "internals")]
     pub fn parse(text: &str) -> Result<Self, JsonError> {
         from_slice(text.as_bytes())
     }

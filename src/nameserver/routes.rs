@@ -172,6 +172,7 @@ impl RouteTable {
     }
 
     /// Number of pairs of topic and broker name.
+    #[cfg(feature = "internals")]
     pub fn entry_count(&self) -> usize {
         self.topics.entries()
     }

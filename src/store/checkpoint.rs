@@ -88,6 +88,7 @@ impl Checkpoint {
     }
 
     /// Like [`Checkpoint::min_timestamp`], but the records up to this time are in the index as well.
+    #[cfg(test)]
     pub fn min_timestamp_index(&self) -> Millis {
         self.min_timestamp().min(self.index_msg_timestamp)
     }

@@ -22,6 +22,7 @@ impl Store {
     /// continues at [their ends](super::old_ends).
     ///
     /// After `Ok`, no crash brings the queues back. After an error a crash may, until the deletion is repeated.
+    #[cfg(feature = "internals")]
     pub async fn delete_topic(&self, topic: &str) -> Result<Vec<Arc<ConsumeQueue>>, StoreError> {
         self.delete_topics(&[topic]).await
     }

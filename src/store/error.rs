@@ -248,6 +248,7 @@ impl StoreError {
     }
 
     /// Whether the same request may succeed later without anybody changing it.
+    #[cfg(feature = "internals")]
     pub fn retryable(&self) -> bool {
         matches!(
             self,

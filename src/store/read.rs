@@ -296,6 +296,7 @@ impl Store {
     }
 
     /// Whether the message at `offset` exists, and is near enough to the log's end that it is probably in memory.
+    #[cfg(feature = "internals")]
     pub fn is_recent(&self, queue: &ConsumeQueue, offset: QueueOffset) -> bool {
         self.was_recent(queue, offset, self.log.end())
     }

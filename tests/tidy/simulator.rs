@@ -11,8 +11,8 @@ use super::{Source, read_sources, shipped_lines};
 const LAYERS: [(&str, &str); 7] = [
     (
         "world",
-        "agenda bucket checkers clock commit_log disk history marks net payload random security thresholds trace well_known \
-         world",
+        "agenda bucket checkers clock commit_log disk history marks model net payload random security thresholds trace \
+         well_known world",
     ),
     ("faults", "faults rot triggers"),
     ("plans", "interruptions plan settings"),

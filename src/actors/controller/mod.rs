@@ -109,6 +109,7 @@ pub type Observer = Arc<dyn Fn(Observation) + Send + Sync>;
 
 /// An event in a controller's Raft node, as reported to an [`Observer`]. Votes are ordered by term, then by candidate.
 #[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "internals"), expect(dead_code, reason = "only the simulator reads the fields"))]
 pub enum Observation {
     /// A voter has started, with this state from its files.
     Started { voter: u64, term: u64, voted_for: Option<u64>, last_index: Option<u64> },

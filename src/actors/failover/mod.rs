@@ -25,7 +25,9 @@ use crate::broker::admin::losses::Losses;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis, Published, Subscriber};
 use crate::ha::member::messages::StartRefusal;
-pub use crate::ha::member::standing::{FailoverStatus, Phase, Standing};
+#[cfg(feature = "internals")]
+pub use crate::ha::member::standing::FailoverStatus;
+pub use crate::ha::member::standing::{Phase, Standing};
 use crate::ha::succession::Succession;
 use crate::proto::controller::{Fitness, Group, Heartbeat, MasterRequest, Wish};
 use crate::proto::marks::Served;

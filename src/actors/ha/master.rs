@@ -55,8 +55,6 @@ pub enum HaMasterMessage {
         /// The reason, for the warning that is logged. It is empty if the peer has only connected.
         why: String,
     },
-    /// Closes all slaves' connections, but keeps accepting new ones.
-    Disconnect,
     /// Closes all slaves' connections and the HA port.
     Close {
         /// Notified once the port is released.
@@ -136,12 +134,6 @@ impl HaMasterHandle {
             let _ = closed.await;
         }
     }
-
-    /// Closes all slaves' connections, for a change of the broker's role. The port stays open.
-    pub fn disconnect(&self) {
-        // If the actor has stopped, the connections are already closed.
-        let _ = self.actor.cast(HaMasterMessage::Disconnect);
-    }
 }
 
 impl Actor for HaMaster {
@@ -190,7 +182,6 @@ impl Actor for HaMaster {
                     state.warn(peer, &why);
                 }
             }
-            HaMasterMessage::Disconnect => state.disconnect(),
             HaMasterMessage::Close { done } => {
                 if let Some(accepting) = state.accepting.take() {
                     // If the accept task has ended, the port is free, and dropping `done` wakes the caller.

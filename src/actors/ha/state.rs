@@ -173,13 +173,6 @@ impl HaState {
         *lock(&self.0.role) = role;
     }
 
-    /// Fixes the result of [`HaState::is_slave`], regardless of the broker's role. The broker itself does not call
-    /// this.
-    pub fn set_slave(&self, slave: bool) {
-        self.track(fixed_role(slave));
-        self.0.signal.notify();
-    }
-
     /// Changes the transfer limits, also for slaves that are already connected.
     pub(crate) fn set_transfer(&self, options: HaOptions) {
         *lock(self.0.transfer.get_or_init(|| Mutex::new(options))) = options;

@@ -81,13 +81,6 @@ pub(crate) struct Protection {
     pub entrance: Option<Arc<Entrance>>,
 }
 
-impl Protection {
-    /// Plain text and no access control.
-    pub(crate) fn none(env: &Env) -> Protection {
-        Protection { access: Arc::new(AccessControl::off(env)), entrance: None }
-    }
-}
-
 impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
         let NodeArguments { env, advertised, listen_port, ha_address, role, .. } = arguments;

@@ -1,15 +1,13 @@
-//! Replays a history on the reference model, and compares the offsets that clients saw with the model's.
+//! Replays a history on a model of each queue, and compares the offsets that clients saw with the model's.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use super::Violation;
 use crate::audit::history::{Event, Message, Queue};
-use crate::audit::model::{self, Answer, Model, Request};
 
 const NAME: &str = "the reference model explains the history";
 
-/// Replays a history on the [`Model`], and checks every offset that a client saw against the model's state at that
+/// Replays a history on a model of each queue, and checks every offset that a client saw against the model's state at that
 /// event.
 ///
 /// A send is applied to the model as late as possible: when a client first sees its offset, or a higher one in the same
@@ -26,7 +24,7 @@ pub fn follow(history: &[Event]) -> Result<(), Violation> {
         history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.observation(index, event)?)))
     };
     for (_, _, (message, queue, offset)) in observations() {
-        queues.entry(queue).or_insert_with(|| QueueReplay::new(queue)).waiting.entry(offset).or_insert(message);
+        queues.entry(queue).or_default().waiting.entry(offset).or_insert(message);
     }
     for (index, event, (message, queue, offset)) in observations() {
         let replay = queues.get_mut(queue).expect("it was entered above");
@@ -102,9 +100,10 @@ impl<'a> Sends<'a> {
 }
 
 /// The replay state of one queue. Queues are independent, so each has a separate model.
+#[derive(Default)]
 struct QueueReplay {
-    model: Model,
-    queue: model::Queue,
+    /// The model: the messages by offset. A gap stands for messages that no history recorded.
+    stored: BTreeMap<u64, Message>,
     /// The messages not yet applied to the model, by offset. If several were seen at one offset, the first is kept.
     waiting: BTreeMap<u64, Message>,
     /// The offsets that the final read found, and the model's end offset when that read began.
@@ -112,11 +111,9 @@ struct QueueReplay {
 }
 
 impl QueueReplay {
-    fn new(queue: &Queue) -> QueueReplay {
-        let mut model = Model::default();
-        let topic = queue.topic.to_string();
-        model.answer(&Request::MakeTopic(topic.clone()), Duration::ZERO);
-        QueueReplay { model, queue: (topic, queue.id), waiting: BTreeMap::new(), read: None }
+    /// The offset that the model's next message gets.
+    fn end(&self) -> u64 {
+        self.stored.last_key_value().map_or(0, |(offset, _)| offset + 1)
     }
 
     /// Applies every waiting send up to `offset` to the model. `now` is the index of the event that reported `offset`.
@@ -131,17 +128,16 @@ impl QueueReplay {
                     "{message} is stored at offset {at}, but offset {offset} was seen before it was sent"
                 ));
             }
-            self.model.others_sent(&self.queue, at);
-            let answer = self.model.answer(&Request::Send(self.queue.clone(), message, None), Duration::ZERO);
-            if answer != Answer::Stored(at) {
-                return Err(format!("{message} is stored at offset {at}, the model expects {answer:?}"));
+            if at < self.end() {
+                return Err(format!("{message} is stored at offset {at}, the model expects {}", self.end()));
             }
+            self.stored.insert(at, message);
         }
         Ok(())
     }
 
     fn compare(&self, offset: u64, message: Message) -> Result<(), String> {
-        match self.model.message_at(&self.queue, offset) {
+        match self.stored.get(&offset).copied() {
             Some(held) if held == message => Ok(()),
             Some(held) => Err(format!("{message} was seen at {offset}, where the model has {held}")),
             None => Err(format!("{message} was seen at {offset}, where the model has nothing")),
@@ -149,7 +145,8 @@ impl QueueReplay {
     }
 
     fn found(&mut self, offset: u64) {
-        self.read.get_or_insert_with(|| (Vec::new(), self.model.end(&self.queue))).0.push(offset);
+        let end = self.end();
+        self.read.get_or_insert_with(|| (Vec::new(), end)).0.push(offset);
     }
 
     /// Checks that the final read has no gap, and reaches the end offset that the model had when the read began.

@@ -55,11 +55,13 @@ impl PullSubscriptions {
     }
 
     /// The topics a group pulled with a subscription.
+    #[cfg(test)]
     pub fn topics_of<'a>(&'a self, group: &str) -> impl Iterator<Item = &'a Arc<str>> + use<'a> {
         self.groups.get(group).into_iter().flat_map(BTreeMap::keys)
     }
 
     /// The groups that pulled a topic with a subscription.
+    #[cfg(test)]
     pub fn groups_of<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a Arc<str>> {
         self.groups.iter().filter(move |(_, topics)| topics.contains_key(topic)).map(|(group, _)| group)
     }

@@ -445,15 +445,18 @@ impl ConsumerGroups {
     }
 
     /// All conflicts of all groups.
+    #[cfg(test)]
     pub fn conflicts(&self) -> impl Iterator<Item = &Conflict> {
         self.groups.values().flat_map(|group| &group.conflicts)
     }
 
     /// The number of members over all groups.
+    #[cfg(feature = "internals")]
     pub fn len(&self) -> usize {
         self.count
     }
 
+    #[cfg(feature = "internals")]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -149,6 +149,7 @@ impl ProducerGroups {
     }
 
     /// Picks a random member of a group.
+    #[cfg(test)]
     pub fn pick(&self, group: &str, random: u64) -> Option<&Producer> {
         let members = self.groups.get(group)?;
         members.values().nth((random % members.len().max(1) as u64) as usize)
@@ -176,6 +177,7 @@ impl ProducerGroups {
         self.count
     }
 
+    #[cfg(feature = "internals")]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

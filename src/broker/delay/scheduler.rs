@@ -309,6 +309,7 @@ impl DelayScheduler {
     }
 
     /// The number of messages waiting in a level whose queue has this `range`.
+    #[cfg(test)]
     pub fn waiting(&self, number: i32, range: QueueRange) -> u64 {
         self.level(number).map_or(0, |level| range.max.0.saturating_sub(level.progress.0))
     }

@@ -54,6 +54,7 @@ impl SessionFlow {
     }
 
     /// The session's bytes in flight.
+    #[cfg(feature = "internals")]
     pub fn used(&self) -> usize {
         self.session.used()
     }

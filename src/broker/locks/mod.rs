@@ -44,6 +44,7 @@ pub const HEARD_WITHIN_MS: u64 = 10_000;
 const UNKNOWN_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + HEARD_WITHIN_MS as i64;
 
 /// A connection id that compares as newer than all real ones, since ids increase.
+#[cfg(test)]
 const NEWEST: ConnectionId = ConnectionId(u64::MAX);
 
 /// The locks of all groups. `now` is monotonic time.
@@ -217,6 +218,7 @@ impl QueueLocks {
     }
 
     /// Releases those of `queues` that `client` holds.
+    #[cfg(test)]
     pub fn unlock_batch(&mut self, group: &str, client: &str, queues: &[QueueKey]) {
         self.unlock_over(NEWEST, group, client, queues);
     }
@@ -242,6 +244,7 @@ impl QueueLocks {
     }
 
     /// Releases all locks of a client that has unregistered from the group, and so has stopped consuming.
+    #[cfg(test)]
     pub fn on_unregistered(&mut self, group: &str, client: &str) {
         self.on_unregistered_over(NEWEST, group, client);
     }
@@ -305,10 +308,12 @@ impl QueueLocks {
     }
 
     /// The number of locks, including expired ones that have not been removed yet.
+    #[cfg(test)]
     pub fn len(&self) -> usize {
         self.count
     }
 
+    #[cfg(test)]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -41,6 +41,7 @@ pub enum ModuleError {
     TooLarge,
     /// The file is not valid WebAssembly, or does not implement the filter interface.
     #[error("{0}")]
+    #[cfg(feature = "filter-modules")]
     Invalid(String),
 }
 

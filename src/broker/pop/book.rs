@@ -5,6 +5,7 @@
 mod holders;
 mod leases;
 mod incarnations;
+#[cfg(feature = "internals")]
 mod snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +15,7 @@ pub(crate) use holders::Holder;
 use holders::Holdings;
 use incarnations::WokenIncarnation;
 pub(crate) use leases::{DeadLettering, Handle, Pick, Terms, Validity};
+#[cfg(feature = "internals")]
 pub use snapshot::PopSnapshot;
 
 use super::attempts::Attempt;

@@ -13,6 +13,7 @@ mod replay;
 #[cfg(test)]
 mod tests;
 
+#[cfg(feature = "internals")]
 pub use book::PopSnapshot;
 pub(crate) use book::{Book, DeadLettering, Handle, Holder, Pick, Terms, Validity};
 pub(crate) use checkpoints::{Place, Turn};

@@ -35,8 +35,6 @@ pub mod flag {
     pub const SUSPEND: i32 = 0x2;
     /// The pull carries its own filter expression in `subscription`.
     pub const SUBSCRIPTION: i32 = 0x4;
-    /// The pull uses a class filter. Current clients never set this bit.
-    pub const CLASS_FILTER: i32 = 0x8;
     /// From a lite pull consumer.
     pub const LITE_PULL: i32 = 0x10;
     /// metaq's own: a tool may read a queue that the topic has lost.

@@ -192,6 +192,7 @@ pub struct BatchPlan<'a> {
 impl BatchPlan<'_> {
     /// Plans one item of the batch. It inherits the header's properties that it lacks, but never the header's UNIQ_KEY:
     /// `unique_key` generates one if the item has none. It ignores an item's delay, which a broker refuses.
+    #[cfg(feature = "internals")]
     pub fn item<'e>(
         &'e self,
         rules: &'e SendRules,

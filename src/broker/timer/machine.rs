@@ -370,6 +370,7 @@ impl<L: UnitLog> Timer<L> {
     }
 
     /// Whether any message is being delivered, or rewritten for retention.
+    #[cfg(test)]
     pub fn is_busy(&self) -> bool {
         !self.draining.is_empty() || self.trim.is_some()
     }

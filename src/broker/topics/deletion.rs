@@ -14,6 +14,7 @@ impl TopicTable {
     /// Handles DELETE_TOPIC_IN_BROKER: deletes the topic, its queues, all offsets in it, and its POP retry topics named
     /// `%RETRY%<group>+<topic>`. (`%RETRY%a_b` stays, because it may belong to a group `a_b`.) A missing topic is not
     /// an error. Any name that a stored topic can have is accepted, because older brokers had fewer rules.
+    #[cfg(feature = "internals")]
     pub fn delete(&mut self, topic: &str, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
         self.delete_all(&BTreeSet::from([topic]), wall, out)
     }

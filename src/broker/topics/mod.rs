@@ -226,6 +226,7 @@ impl TopicTable {
 
     /// Like [`TopicTable::snapshot`], but only the topics changed after change number `seen`. `None` if those changes
     /// are not all remembered, or include a deletion, which only a whole table can express.
+    #[cfg(test)]
     pub fn changed_since(&self, seen: u64) -> Option<TopicConfigSerializeWrapper> {
         let mut topic_config_table = BTreeMap::new();
         for name in self.changes.since(seen)? {
@@ -248,6 +249,7 @@ impl TopicTable {
 
     /// Auto-creates a topic on its first send, from its template. A missing retry topic is created with one queue, even
     /// without a template.
+    #[cfg(feature = "internals")]
     pub fn create_on_send(
         &mut self,
         send: FirstSend<'_>,

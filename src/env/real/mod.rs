@@ -10,11 +10,14 @@ mod file_system;
 mod mapping;
 mod net;
 mod page_cache;
-#[cfg(feature = "servers")]
-#[doc(hidden)]
+#[cfg(all(feature = "tokio", feature = "internals"))]
 pub mod poll;
-#[doc(hidden)]
+#[cfg(all(feature = "tokio", not(feature = "internals")))]
+pub(crate) mod poll;
+#[cfg(feature = "internals")]
 pub mod process;
+#[cfg(not(feature = "internals"))]
+pub(crate) mod process;
 mod residency;
 mod rng;
 mod thread;

@@ -94,6 +94,7 @@ impl Standing {
 /// A snapshot of a broker's failover state and log positions, for the simulator's checks and for metrics.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
+#[cfg(feature = "internals")]
 pub struct FailoverStatus {
     /// The broker's phase and its view of the replica group.
     pub standing: Standing,

@@ -54,7 +54,7 @@ pub fn bodies(bytes: &[u8]) {
     survives::<QueryAssignmentRequestBody>(bytes);
     survives::<QueryAssignmentResponseBody>(bytes);
     survives::<QueryConsumeTimeSpanBody>(bytes);
-    survives::<QueryCorrectionOffsetBody>(bytes);
+    survives::<offsets::QueryCorrectionOffsetBody>(bytes);
     survives::<ResetOffsetBody>(bytes);
     survives::<ResetOffsetBodyForC>(bytes);
     survives::<SetMessageRequestModeRequestBody>(bytes);

@@ -50,8 +50,8 @@ pub use ha::{HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo};
 pub use heartbeat::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData, MessageModel, ProducerData};
 pub use json::{JsonError, from_slice, to_vec, to_vec_pretty};
 pub use offsets::{
-    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, GetConsumerStatusBody, QueryCorrectionOffsetBody,
-    ResetOffsetBody, ResetOffsetBodyForC,
+    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, GetConsumerStatusBody, ResetOffsetBody,
+    ResetOffsetBodyForC,
 };
 pub use queue::{
     LockBatchRequestBody, LockBatchResponseBody, MessageQueue, MessageQueueAssignment, MessageRequestMode,

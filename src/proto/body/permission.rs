@@ -1,7 +1,5 @@
 //! Permission bits of topics, queues and brokers.
 
-/// Queues with a priority; unused.
-pub const PRIORITY: i32 = 8;
 /// Consumers may read.
 pub const READ: i32 = 4;
 /// Producers may write.
@@ -17,11 +15,6 @@ pub fn is_readable(permission: i32) -> bool {
 /// Whether the write bit is set.
 pub fn is_writable(permission: i32) -> bool {
     permission & WRITE != 0
-}
-
-/// Whether the inherit bit is set.
-pub fn is_inherited(permission: i32) -> bool {
-    permission & INHERIT != 0
 }
 
 /// RocketMQ's text for permissions in remarks: `RWX`, with `-` for a bit that is not set.

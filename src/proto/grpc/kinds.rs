@@ -64,5 +64,6 @@ pub mod resolution {
 
 pub mod transaction_source {
     pub const CLIENT: i32 = 1;
+    #[cfg(feature = "internals")]
     pub const SERVER_CHECK: i32 = 2;
 }

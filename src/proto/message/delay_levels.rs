@@ -68,11 +68,6 @@ impl DelayLevels {
     pub fn queue_id(level: i32) -> i32 {
         level.saturating_sub(1)
     }
-
-    /// The level whose messages a queue of the delay topic holds.
-    pub fn level_of_queue(queue_id: i32) -> i32 {
-        queue_id.saturating_add(1)
-    }
 }
 
 impl Default for DelayLevels {

@@ -10,7 +10,6 @@ use super::record::{
 use super::sys_flag;
 use super::view::i32_at;
 use crate::env::Millis;
-use crate::proto::remoting::response;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// The longest topic any record may hold, in bytes: `%RETRY%` and `%DLQ%` topics of long groups.
@@ -66,7 +65,7 @@ impl<'a> NewRecord<'a> {
     }
 }
 
-/// Why a message cannot be a record. Clients get [`EncodeError::CODE`].
+/// Why a message cannot be a record. Clients get MESSAGE_ILLEGAL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodeError {
@@ -88,11 +87,6 @@ pub enum EncodeError {
         /// Bytes of the body.
         bytes: usize,
     },
-}
-
-impl EncodeError {
-    /// RocketMQ's response code for each: MESSAGE_ILLEGAL.
-    pub const CODE: i32 = response::MESSAGE_ILLEGAL;
 }
 
 /// Changes the reconsumeTimes of a whole record.

@@ -48,6 +48,7 @@ pub fn tags_code(tag: impl AsRef<[u8]>) -> i64 {
 }
 
 /// The hash of `topic#key` in an index file: never negative. The one hash without a positive counterpart, −2³¹, is 0.
+#[cfg(feature = "internals")]
 pub fn index_key_hash(topic: &str, key: &str) -> u32 {
     let hash = extend(extend(java_hash(topic), "#"), key);
     hash.checked_abs().unwrap_or(0) as u32

@@ -2,8 +2,6 @@
 
 /// The body is compressed.
 pub const COMPRESSED: i32 = 0x1;
-/// The topic filters by several tags; unused today.
-pub const MULTI_TAGS: i32 = 0x2;
 /// Mask of the two transaction bits.
 pub const TRANSACTION_MASK: i32 = 0xC;
 /// Transaction bits of an ordinary message.
@@ -18,8 +16,6 @@ pub const TRANSACTION_ROLLBACK: i32 = 0xC;
 pub const BORN_HOST_V6: i32 = 0x10;
 /// The store host is an IPv6 address. The record's encoder sets this bit, regardless of what the client sent.
 pub const STORE_HOST_V6: i32 = 0x20;
-/// The consumer has to split an inner batch.
-pub const NEED_UNWRAP: i32 = 0x40;
 /// The record is an inner batch.
 pub const INNER_BATCH: i32 = 0x80;
 /// Mask of the compression type; see [`Compression::of`].

@@ -119,11 +119,6 @@ impl ResponseFrame {
         Self { start, serialization, opaque }
     }
 
-    /// The frame's start in `out`. To abandon the response, truncate `out` to this length instead of calling `finish`.
-    pub fn start(&self) -> usize {
-        self.start
-    }
-
     /// Fills in the length, now that header and body are at the end of `out`. Peers close a connection on a frame above
     /// the limit, so such a response is replaced by an error.
     pub fn finish(self, out: &mut Vec<u8>) {

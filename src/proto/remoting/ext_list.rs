@@ -55,11 +55,13 @@ impl ExtList {
     }
 
     /// The number of fields.
+    #[cfg(test)]
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
     /// Whether the list has no fields.
+    #[cfg(test)]
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }

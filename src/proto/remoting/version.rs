@@ -2,8 +2,6 @@
 //!
 //! A release 4.a.b is 213 + 20·a + 2·b, 5.a.b is 413 + 20·a + 2·b, the snapshot before it one less.
 
-/// From this version on, a registration's body is a `RegisterBrokerBody`. Before, it is a bare topic table.
-pub const V3_0_11: i32 = 37;
 /// From this version on, a client handles GET_CONSUMER_RUNNING_INFO (307) and CONSUME_MESSAGE_DIRECTLY (309).
 pub const V3_1_8_SNAPSHOT: i32 = 62;
 /// From this version on, a request's `maxReconsumeTimes` is honored.
@@ -12,8 +10,6 @@ pub const V3_4_9: i32 = 121;
 pub const V4_1_0_SNAPSHOT: i32 = 232;
 /// Up to this version, `_UNIQUE_KEY_QUERY` is outside the signature.
 pub const V4_9_3: i32 = 399;
-/// For clients from this version on, Apache's NameServer returns routes in standard JSON.
-pub const V4_9_4: i32 = 401;
 /// From this version on, a compressed registration carries queue mappings.
 pub const V5_0_0: i32 = 413;
 /// Clients above this one understand `GO_AWAY`.

@@ -138,6 +138,7 @@ impl ConsumeQueue {
     }
 
     /// The number of long polls that wait on this queue.
+    #[cfg(feature = "internals")]
     pub fn waiting(&self) -> usize {
         self.waiters.len()
     }

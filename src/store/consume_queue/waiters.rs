@@ -74,6 +74,7 @@ impl Waiters {
         taken
     }
 
+    #[cfg(feature = "internals")]
     pub(super) fn len(&self) -> usize {
         self.count.load(Ordering::Relaxed) as usize
     }

@@ -24,8 +24,8 @@ pub(super) use open::forget_queue_table;
 pub use open::{Opened, open};
 pub use plan::Exit;
 #[cfg(feature = "internals")]
-pub use report::QueueName;
-pub use report::{RecoveryReport, Repair};
+pub use report::RecoveryReport;
+pub use report::Repair;
 
 use super::checkpoint::Checkpoint;
 use super::commit_log::Segments;

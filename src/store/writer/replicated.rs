@@ -103,6 +103,7 @@ impl LogWriter {
     ///
     /// # Errors
     /// On an invalid record, all records before its batch have already been appended.
+    #[cfg(feature = "internals")]
     pub async fn append_replicated(&mut self, at: PhysicalOffset, bytes: &[u8]) -> Result<usize, ReplicateError> {
         self.append_split(at, bytes, Split::Nowhere).await
     }

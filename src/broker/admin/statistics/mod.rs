@@ -243,6 +243,7 @@ impl Statistics {
     }
 
     /// Drops the statistics of a deleted topic. Updates to counters that a caller still holds are ignored.
+    #[cfg(test)]
     pub fn forget_topic(&self, topic: &str) {
         self.forget_topics(&BTreeSet::from([topic]));
     }
@@ -254,6 +255,7 @@ impl Statistics {
     }
 
     /// Drops the statistics of a deleted group.
+    #[cfg(test)]
     pub fn forget_group(&self, group: &str) {
         self.forget_groups(&BTreeSet::from([group]));
     }
@@ -270,6 +272,7 @@ impl Statistics {
 
     /// Samples the counters. Call it every second. `day` is the number of the local day: when it changes, the daily
     /// totals roll over.
+    #[cfg(feature = "internals")]
     pub fn on_tick(&self, now: Millis, day: i64) {
         if self.sample_broker(now, day).is_some() {
             self.sample_rows(now);

@@ -1,8 +1,7 @@
 //! The reference model: a minimal broker without disk, network or concurrency.
 //!
-//! It shares no code with the real broker. The checker [`follow`](super::checkers::follow) replays a history's sends
-//! and reads on it. The simulator's scenario `model` sends the same requests to the model and to a broker, and compares
-//! every response.
+//! It shares no code with the real broker. The scenario `model` sends the same requests to it and to a broker, and
+//! compares every response.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -228,18 +227,6 @@ impl Model {
     /// The offset that the queue's next message will get.
     pub fn end(&self, queue: &Queue) -> u64 {
         self.queues.get(queue).map_or(0, |log| log.end)
-    }
-
-    /// Advances a queue's end offset to `end`, to account for messages that no history recorded.
-    pub fn others_sent(&mut self, queue: &Queue, end: u64) {
-        if end > self.end(queue) {
-            self.queues.entry(queue.clone()).or_default().end = end;
-        }
-    }
-
-    /// The message at an offset.
-    pub fn message_at(&self, queue: &Queue, offset: u64) -> Option<u64> {
-        self.messages_from(queue, offset).first().filter(|first| first.offset == offset).map(|first| first.message)
     }
 
     fn messages_from(&self, queue: &Queue, from: u64) -> &[Stored] {
