@@ -62,13 +62,6 @@ const AUTO: &str = "auto";
 const AUTO_ENOUGH_BYTES: u64 = 16 << 30;
 
 impl BrokerConfig {
-    /// Takes the NameServers from the environment variable NAMESRV_ADDR, unless a file or flag has set them.
-    pub fn apply_environment(&mut self, variable: impl Fn(&str) -> Option<String>) {
-        if self.namesrv_addr.is_empty() {
-            self.namesrv_addr = variable("NAMESRV_ADDR").unwrap_or_default();
-        }
-    }
-
     /// The file that run-time changes of settings are saved to.
     pub fn settings_path(&self) -> PathBuf {
         match self.broker_config_path.as_str() {
@@ -286,14 +279,5 @@ mod tests {
         let mut read = BrokerSettings::default();
         assert_eq!(read.apply(&settings.to_properties()), Ok(vec![]));
         assert_eq!(read.config, BrokerConfig { ha_listen_port: 10912, ..settings.config });
-    }
-
-    #[test]
-    fn name_servers_come_from_the_environment_unless_named() {
-        let mut config = BrokerConfig::default();
-        config.apply_environment(|name| (name == "NAMESRV_ADDR").then(|| "a:1;b:2".to_owned()));
-        assert_eq!(config.name_servers().collect::<Vec<_>>(), ["a:1", "b:2"]);
-        config.apply_environment(|_| Some("c:3".to_owned()));
-        assert_eq!(config.namesrv_addr, "a:1;b:2");
     }
 }

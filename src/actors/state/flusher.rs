@@ -60,7 +60,7 @@ pub enum SettingsError {
 /// Effects were not applied: a file could not be saved, or the broker is stopping. The text says which.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct NotApplied(pub String);
+pub struct NotApplied(pub String);
 
 impl From<Stopping> for NotApplied {
     fn from(stopping: Stopping) -> NotApplied {
