@@ -2,4 +2,5 @@
 //! `loom`'s types instead, and checks their interleavings.
 
 pub(crate) use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence};
-pub(crate) use std::sync::{Mutex, MutexGuard};
+
+pub(crate) use parking_lot::{Mutex, MutexGuard};

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use madsim::time::TimeHandle;
+use parking_lot::Mutex;
 
 /// An entry's position in the queue: its time since the start of the simulation, then a sequence number.
 type Key = (Duration, u64);
@@ -68,7 +69,7 @@ impl Agenda {
     }
 
     fn push(&self, at: Duration, entry: Entry) -> Key {
-        let mut inner = self.inner.lock().expect("agenda");
+        let mut inner = self.inner.lock();
         let key = (at, inner.next);
         inner.next += 1;
         inner.queue.insert(key, entry);
@@ -81,7 +82,7 @@ impl Agenda {
     }
 
     fn pop_due(&self, now: Duration) -> Option<Entry> {
-        let mut inner = self.inner.lock().expect("agenda");
+        let mut inner = self.inner.lock();
         let first = inner.queue.first_entry()?;
         (first.key().0 <= now).then(|| first.remove())
     }
@@ -103,7 +104,7 @@ fn drive(agenda: Arc<Agenda>) -> impl Future<Output = ()> {
             while alarms.first().is_some_and(|alarm| *alarm <= now) {
                 alarms.pop_first();
             }
-            let mut inner = agenda.inner.lock().expect("agenda");
+            let mut inner = agenda.inner.lock();
             let next = inner.queue.first_key_value().map(|(&(at, _), _)| at);
             let missing = next.filter(|at| alarms.first().is_none_or(|alarm| at < alarm));
             alarms.extend(missing);
@@ -139,7 +140,7 @@ impl Future for Sleep {
         }
         match self.key {
             Some(key) => {
-                let mut inner = self.agenda.inner.lock().expect("agenda");
+                let mut inner = self.agenda.inner.lock();
                 inner.queue.insert(key, waker);
             }
             None => self.key = Some(self.agenda.push(self.deadline, waker)),
@@ -151,10 +152,7 @@ impl Future for Sleep {
 impl Drop for Sleep {
     fn drop(&mut self) {
         if let Some(key) = self.key.take() {
-            // A task that is dropped because a panic unwinds must not panic again.
-            if let Ok(mut inner) = self.agenda.inner.lock() {
-                inner.queue.remove(&key);
-            }
+            self.agenda.inner.lock().queue.remove(&key);
         }
     }
 }

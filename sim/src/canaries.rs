@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Mutex;
 
 use metaq::env::Canary;
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use crate::children::{ChildRun, child, in_parallel};
@@ -500,10 +500,10 @@ pub fn hunt_all(binary: &Path, only: &str, earlier: &str, jobs: usize, on_hunt: 
     in_parallel(jobs, selected.len(), &|index| {
         let hunt = selected[index].hunt(binary, selected[index].seed_in(earlier).unwrap_or(0));
         on_hunt(&hunt);
-        hunts.lock().unwrap_or_else(std::sync::PoisonError::into_inner)[index] = Some(hunt);
+        hunts.lock()[index] = Some(hunt);
         true
     });
-    hunts.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner).into_iter().flatten().collect()
+    hunts.into_inner().into_iter().flatten().collect()
 }
 
 /// The result of shrinking a run's plan: removing faults and client operations from it while it still exposes a planted

@@ -2,11 +2,12 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
 use metaq::env::{Clock, Millis};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::agenda::Agenda;
 use crate::marks;
@@ -135,7 +136,7 @@ impl Oscillator {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::channel::oneshot;
@@ -18,6 +18,7 @@ use metaq::proto::body::BrokerData;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{Command, request, response};
 use metaq::server::BrokerHandle;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::checkers::Violation;
 use crate::client::{ClientError, Consumer, Remote, Routes};
@@ -208,13 +209,13 @@ impl Cluster {
 
     /// The machines that may be acting as the master of broker `index`, according to the promotions so far.
     pub fn masters(&self, index: usize) -> MutexGuard<'_, Masters> {
-        self.masters[index].lock().unwrap_or_else(PoisonError::into_inner)
+        self.masters[index].lock()
     }
 
     /// The checker that acknowledged messages are on enough replicas. A scenario must report promotions and changes of
     /// `inSyncReplicas` to it.
     pub(crate) fn quorum(&self) -> MutexGuard<'_, QuorumWatch> {
-        self.quorum.lock().unwrap_or_else(PoisonError::into_inner)
+        self.quorum.lock()
     }
 
     /// Records that a running slave was promoted. From their next starts on, it runs as the master and the old master

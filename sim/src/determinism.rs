@@ -3,7 +3,8 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::children::{ChildRun, child, in_parallel};
 
@@ -71,7 +72,7 @@ impl Audit {
     /// Executes all runs twice. After each run, `on_progress` is called with the summary so far.
     pub fn run(&self, on_progress: &(dyn Fn(&Summary) + Sync)) -> Summary {
         let summary = Mutex::new(Summary::default());
-        let lock = || summary.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || summary.lock();
         let count = self.runs.end.saturating_sub(self.runs.start);
         let scenarios = self.scenarios.len() as u64;
         in_parallel(self.jobs, count as usize, &|index| {
@@ -84,7 +85,7 @@ impl Audit {
             on_progress(&summary);
             true
         });
-        summary.into_inner().unwrap_or_else(PoisonError::into_inner)
+        summary.into_inner()
     }
 }
 

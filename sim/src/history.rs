@@ -1,7 +1,9 @@
 //! Records what clients did and saw, in the order it happened.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 pub use metaq::audit::history::{Event, Message, Place, Queue, Timed};
 
@@ -28,7 +30,7 @@ impl History {
 
     /// Calls `watcher` for each further event. The watcher may use the world, but must not add an event.
     pub(crate) fn watch(&self, watcher: impl FnMut(&Event) + Send + 'static) {
-        self.watchers.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(watcher));
+        self.watchers.lock().push(Box::new(watcher));
     }
 
     /// Records an event of `client`.
@@ -54,30 +56,30 @@ impl History {
             Event::Found(message, place) => self.note_place(client, What::Found, *message, place),
             other => self.trace.note(client, What::History, &[], &words(other)),
         }
-        for watcher in self.watchers.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
+        for watcher in self.watchers.lock().iter_mut() {
             watcher(&event);
         }
-        self.events.lock().unwrap_or_else(PoisonError::into_inner).push((self.trace.now(), event));
+        self.events.lock().push((self.trace.now(), event));
     }
 
     /// Returns a copy of all events so far.
     pub fn events(&self) -> Vec<Event> {
-        self.events.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, event)| event.clone()).collect()
+        self.events.lock().iter().map(|(_, event)| event.clone()).collect()
     }
 
     /// Returns a copy of all events so far, with their times.
     pub fn timed(&self) -> Vec<Timed> {
-        self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.events.lock().clone()
     }
 
     /// Calls `judge` with all events so far, without copying them. `judge` must not use the history, which is locked
     /// meanwhile.
     pub fn shown_to<T>(&self, judge: impl FnOnce(&[Timed]) -> T) -> T {
-        judge(&self.events.lock().unwrap_or_else(PoisonError::into_inner))
+        judge(&self.events.lock())
     }
 
     fn note_place(&self, client: NodeId, what: What, message: Message, (queue, offset): &mut Place) {
-        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queues = self.queues.lock();
         if let Some((known, words)) = queues.get_key_value(queue) {
             queue.clone_from(known);
             return self.trace.note(client, what, &[message, *offset], words);

@@ -16,13 +16,13 @@ use std::io::Read;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use auditing::Audit;
 use clap::{Parser, Subcommand};
 use metaq::env::Canary;
+use parking_lot::Mutex;
 use selecting::Select;
 use sim::canaries;
 use sim::plan::Plan;
@@ -275,11 +275,11 @@ fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool, quick: bool)
         let state = if hunt.found { "found" } else { "NOT FOUND" };
         eprintln!("{state} {} in {} after {} seeds", hunt.canary, hunt.scenario, hunt.seeds);
         if let Some(made) = shrink.then(|| canaries::make_small(&binary, hunt)).flatten() {
-            small.lock().unwrap_or_else(PoisonError::into_inner).push(made);
+            small.lock().push(made);
         }
     });
     anyhow::ensure!(!hunts.is_empty(), "no planted bug has `{only}` in its name: sim/canaries.txt lists them");
-    let small = small.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let small = small.into_inner();
     match (json, shrink) {
         (true, true) => println!("{}", serde_json::to_string_pretty(&small)?),
         (true, false) => println!("{}", serde_json::to_string_pretty(&hunts)?),

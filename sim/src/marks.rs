@@ -7,7 +7,8 @@
 mod list;
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 pub use self::list::ALL;
 use self::list::OF_SUBJECTS;
@@ -59,22 +60,22 @@ pub fn mattered(kind: &'static str) {
 }
 
 fn count(marks: &Mutex<BTreeMap<&'static str, u64>>, name: &'static str) {
-    *marks.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_default() += 1;
+    *marks.lock().entry(name).or_default() += 1;
 }
 
 /// The marks that this process has reached so far, each with its number of hits.
 pub fn reached() -> BTreeMap<&'static str, u64> {
-    REACHED.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    REACHED.lock().clone()
 }
 
 /// Fault kinds that were applied in this process, and how often.
 pub fn all_fired() -> BTreeMap<&'static str, u64> {
-    FIRED.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    FIRED.lock().clone()
 }
 
 /// Fault kinds that had an effect in this process, and how often.
 pub fn all_mattered() -> BTreeMap<&'static str, u64> {
-    MATTERED.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    MATTERED.lock().clone()
 }
 
 #[cfg(test)]

@@ -1,9 +1,8 @@
 //! Seeded random streams, one per purpose, so that the draws of one part of the simulator never change those of
 //! another.
 
-use std::sync::Mutex;
-
 use metaq::env::Rng;
+use parking_lot::Mutex;
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng as _, SeedableRng};
 
@@ -71,6 +70,6 @@ impl SimRng {
 
 impl Rng for SimRng {
     fn next_u64(&self) -> u64 {
-        self.0.lock().expect("random stream").draw()
+        self.0.lock().draw()
     }
 }

@@ -8,12 +8,13 @@ use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{Either, select};
 use madsim::runtime::Runtime;
 use madsim::time::TimeHandle;
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::files::{Stopwatch, cpu_ms};
@@ -93,7 +94,7 @@ fn latch_panics() {
             tap::send(|| Observed::Logged { at, node, what: "panic", text: format!("PANIC {info}") });
             format!("at {:.6} s on {name}: ", at.as_secs_f64())
         });
-        first_panic().lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(format!("{place}{info}"));
+        first_panic().lock().get_or_insert(format!("{place}{info}"));
     }));
 }
 
@@ -182,11 +183,11 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
     let verdict = catch_unwind(AssertUnwindSafe(|| {
         runtime.block_on(async move {
             let world = World::start(&options);
-            *keep.lock().unwrap_or_else(PoisonError::into_inner) = Some((world.clone(), TimeHandle::current()));
+            *keep.lock() = Some((world.clone(), TimeHandle::current()));
             play(scenario, world, plan).await
         })
     }));
-    let (world, time) = world.lock().unwrap_or_else(PoisonError::into_inner).take().expect("the world began");
+    let (world, time) = world.lock().take().expect("the world began");
     let (hash, events) = world.digest();
     let violation = judge(verdict.ok());
     let simulated = time.elapsed();
@@ -222,7 +223,7 @@ async fn play(scenario: &'static Scenario, world: World, plan: Plan) -> Verdict 
 
 /// Returns the run's violation, if any. A panic takes precedence, since any other failure may be its consequence.
 fn judge(verdict: Option<Verdict>) -> Option<Violation> {
-    let panic = first_panic().lock().unwrap_or_else(PoisonError::into_inner).take();
+    let panic = first_panic().lock().take();
     match (panic, verdict) {
         (Some(text), _) => Some(Violation::new("panic", text)),
         (None, Some(Ok(()))) => None,

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use metaq::config::broker::BrokerSettings;
 use metaq::config::nameserver::NameServerSettings;
+use parking_lot::Mutex;
 
 use crate::children::{ChildRun, child_of_plan, in_parallel};
 use crate::net::Quality;
@@ -116,10 +116,10 @@ impl Shrinker<'_> {
             let results = Mutex::new(vec![None; some.len()]);
             in_parallel(jobs, some.len(), &|index| {
                 let failing = self.failing(&some[index]);
-                results.lock().expect("no run panics")[index] = failing;
+                results.lock()[index] = failing;
                 true
             });
-            let results = results.into_inner().expect("no run panics");
+            let results = results.into_inner();
             if let Some((index, Some(plan))) = results.into_iter().enumerate().find(|(_, plan)| plan.is_some()) {
                 self.best = plan;
                 return Some(round * jobs + index);

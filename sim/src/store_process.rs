@@ -2,7 +2,7 @@
 //! them with group commit, acknowledges and consumes messages, and runs the store's maintenance.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt};
@@ -11,6 +11,7 @@ use metaq::config::broker::{BrokerConfig, FlushDiskType};
 use metaq::env::{Canary, Env};
 use metaq::proto::message::encode::{NewRecord, encode_record};
 use metaq::store::{AppendBatch, FlushMode, JobDone, LogWriter, Progress, StoreOptions, Stored, SyncDone, open};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Queue};
@@ -56,7 +57,7 @@ impl StoreWork {
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<Send>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,9 +3,9 @@
 //! A [`Trigger`] is plan data like the fault itself, so `shrink` can remove it and `why` can leave it out.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 use crate::faults::{Fault, role};
@@ -144,7 +144,7 @@ struct Triggers(Mutex<State>);
 
 impl Triggers {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Counts an event for the armed triggers. The caller may hold any lock of the world, so a fault is only scheduled

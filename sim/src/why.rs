@@ -2,8 +2,9 @@
 //! there: without the remaining faults, and with other latencies and another order of tasks.
 
 use std::path::PathBuf;
-use std::sync::Mutex;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::children::{child_of_plan, in_parallel};
 use crate::faults::Fault;
@@ -148,10 +149,10 @@ fn branches(plan: &Plan, at: Duration, checker: &str, effort: &Effort) -> u64 {
     let failed = Mutex::new(0);
     in_parallel(effort.jobs, effort.branches as usize, &|index| {
         let run = child_of_plan(&effort.binary, plan, Some((at.as_micros() as u64, index as u64)));
-        *failed.lock().expect("no run panics") += u64::from(run.checker() == Some(checker));
+        *failed.lock() += u64::from(run.checker() == Some(checker));
         true
     });
-    failed.into_inner().expect("no run panics")
+    failed.into_inner()
 }
 
 #[cfg(test)]

@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
 use libtest_mimic::{Arguments, Failed, Trial};
 use metaq::env::Canary;
+use parking_lot::Mutex;
 use sim::children::{ChildRun, child, child_of_plan};
 use sim::files;
 use sim::report::failure;
@@ -200,11 +200,11 @@ fn reach_the_mark(
 }
 
 fn note_marks(run: &ChildRun) {
-    REACHED.lock().unwrap().extend(run.report.marks.keys().cloned());
+    REACHED.lock().extend(run.report.marks.keys().cloned());
 }
 
 fn every_mark_is_reached(reach: &Reach, tier: Tier) -> Result<(), Failed> {
-    let is_missed = |mark: &&str| !REACHED.lock().unwrap().contains(*mark);
+    let is_missed = |mark: &&str| !REACHED.lock().contains(*mark);
     let mut tried = BTreeSet::new();
     for mark in reach.required_marks(tier) {
         let Some(scenario) = reach.scenario(mark).and_then(scenarios::find) else { continue };

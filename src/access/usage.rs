@@ -2,9 +2,11 @@
 //! address.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::env::{ConnectionId, Party};
 
@@ -61,8 +63,8 @@ pub(crate) struct Silence<'a>(&'a Meter);
 impl Usage {
     /// Counts a connection for `party`. Returns `None` if the party already has `limit` other connections.
     pub(crate) fn enter(&self, party: &Party, connection: ConnectionId, limit: Option<i64>) -> Option<Presence> {
-        let meter = lock(&self.0).get_or_create(party);
-        let mut connections = lock(&meter.connections);
+        let meter = self.0.lock().get_or_create(party);
+        let mut connections = meter.connections.lock();
         meter.connections_max.store(limit.unwrap_or(0) as usize, Relaxed);
         let counted = connections.len().saturating_sub(meter.silent.load(Relaxed));
         if limit.is_some_and(|limit| counted as i64 >= limit) && !connections.contains_key(&connection) {
@@ -78,14 +80,14 @@ impl Usage {
     /// Counts a connection of the console apart from the limit, so that a user at its limit can find out why. Returns
     /// `None` if the party has too many of these.
     pub(crate) fn enter_console(&self, party: &Party) -> Option<Presence> {
-        let meter = lock(&self.0).get_or_create(party);
+        let meter = self.0.lock().get_or_create(party);
         let one_more = |open: usize| (open < CONSOLE_CONNECTIONS_MAX).then_some(open + 1);
         meter.of_console.try_update(Relaxed, Relaxed, one_more).ok()?;
         Some(Presence { meter, connection: None })
     }
 
     pub(crate) fn all(&self) -> BTreeMap<Party, Arc<Meter>> {
-        lock(&self.0).by_party.clone()
+        self.0.lock().by_party.clone()
     }
 }
 
@@ -101,12 +103,12 @@ impl Meters {
 
 impl Meter {
     pub(crate) fn connections(&self) -> usize {
-        lock(&self.connections).len().saturating_sub(self.silent.load(Relaxed))
+        self.connections.lock().len().saturating_sub(self.silent.load(Relaxed))
     }
 
     /// Whether more than half of the connection limit is in use, so that not all clients could connect a second time.
     pub(crate) fn is_near_connection_limit(&self) -> bool {
-        2 * lock(&self.connections).len() > self.connections_max.load(Relaxed)
+        2 * self.connections.lock().len() > self.connections_max.load(Relaxed)
     }
 
     pub(crate) fn silence(&self) -> Silence<'_> {
@@ -152,16 +154,12 @@ impl Drop for Presence {
             self.meter.of_console.fetch_sub(1, Relaxed);
             return;
         };
-        let mut connections = lock(&self.meter.connections);
+        let mut connections = self.meter.connections.lock();
         match connections.get_mut(&connection) {
             Some(count) if *count > 1 => *count -= 1,
             _ => drop(connections.remove(&connection)),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

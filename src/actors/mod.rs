@@ -38,7 +38,6 @@ mod by_name;
 pub mod controller;
 pub mod failover;
 pub mod ha;
-mod locking;
 pub(crate) mod log_maintenance;
 pub mod log_writer;
 pub mod nameserver;

@@ -5,8 +5,10 @@
 //! has changed. So the usual lookup is one atomic load and one search in the session's own small map.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
+
+use parking_lot::RwLock;
 
 /// Published entries by name.
 #[derive(Debug)]
@@ -24,7 +26,7 @@ impl<V> Default for Directory<V> {
 impl<V> Directory<V> {
     /// The entry of that name.
     pub fn get(&self, name: &str) -> Option<Arc<V>> {
-        self.entries.read().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
+        self.entries.read().get(name).cloned()
     }
 
     /// A counter that increases with every change of the directory.
@@ -34,13 +36,13 @@ impl<V> Directory<V> {
 
     /// Publishes or replaces an entry.
     pub(super) fn publish(&self, name: Arc<str>, entry: Arc<V>) {
-        self.entries.write().unwrap_or_else(PoisonError::into_inner).insert(name, entry);
+        self.entries.write().insert(name, entry);
         self.version.fetch_add(1, Ordering::Release);
     }
 
     /// Removes an entry.
     pub(super) fn withdraw(&self, name: &str) {
-        self.entries.write().unwrap_or_else(PoisonError::into_inner).remove(name);
+        self.entries.write().remove(name);
         self.version.fetch_add(1, Ordering::Release);
     }
 }

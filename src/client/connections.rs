@@ -5,10 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 use tracing::Instrument;
 
 use super::error::Error;
@@ -150,12 +151,12 @@ impl Connections {
     }
 
     fn known(&self, address: &str) -> Option<Arc<Link>> {
-        self.links.lock().expect("no holder panics").get(address).cloned()
+        self.links.lock().get(address).cloned()
     }
 
     /// Closes the connections to servers that are not in `needed`, unless they have pending requests.
     pub fn keep_only(&self, needed: &BTreeSet<String>) {
-        self.links.lock().expect("no holder panics").retain(|address, link| {
+        self.links.lock().retain(|address, link| {
             let keep = needed.contains(address) || link.in_flight.load(Ordering::Relaxed) > 0;
             if !keep {
                 link.close();
@@ -166,7 +167,7 @@ impl Connections {
 
     /// Closes all connections. Pending requests fail.
     pub fn close(&self) {
-        let mut links = self.links.lock().expect("no holder panics");
+        let mut links = self.links.lock();
         for link in std::mem::take(&mut *links).values() {
             link.close();
         }
@@ -176,7 +177,7 @@ impl Connections {
         if self.client.upgrade().is_none_or(|client| client.is_closed()) {
             return Err(Error::Closed);
         }
-        let mut links = self.links.lock().expect("no holder panics");
+        let mut links = self.links.lock();
         if let Some(link) = links.get(address) {
             return Ok(Arc::clone(link));
         }
@@ -232,7 +233,7 @@ impl Connections {
         match connect(&self.env, &link.address, Arc::clone(&self.service), deadline.left(clock)).await {
             Ok(handle) => {
                 backoff.on_success();
-                *link.handle.lock().expect("no holder panics") = Some(handle.clone());
+                *link.handle.lock() = Some(handle.clone());
                 tracing::debug!(address = link.address, "connected");
                 if let Some(client) = self.client.upgrade() {
                     client.on_connected(&link.address);
@@ -253,12 +254,12 @@ impl Connections {
 
 impl Link {
     fn live(&self) -> Option<ConnectionHandle> {
-        self.handle.lock().expect("no holder panics").clone().filter(|handle| !handle.is_closed())
+        self.handle.lock().clone().filter(|handle| !handle.is_closed())
     }
 
     /// Resets the connection `dead`, and removes it from the link unless a newer one has replaced it.
     fn forget(&self, dead: &ConnectionHandle) {
-        let mut handle = self.handle.lock().expect("no holder panics");
+        let mut handle = self.handle.lock();
         if handle.as_ref().is_some_and(|handle| handle.id() == dead.id()) {
             *handle = None;
         }
@@ -266,7 +267,7 @@ impl Link {
     }
 
     fn close(&self) {
-        if let Some(handle) = self.handle.lock().expect("no holder panics").take() {
+        if let Some(handle) = self.handle.lock().take() {
             handle.close();
         }
     }

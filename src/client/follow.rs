@@ -5,10 +5,11 @@
 //! list that broker.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{MutexGuard, Weak};
+use std::sync::Weak;
 use std::time::Duration;
 
 use futures::future::join_all;
+use parking_lot::MutexGuard;
 
 use super::instance::Shared;
 use super::rules::route::MASTER_ID;
@@ -33,7 +34,7 @@ pub(super) struct Followed {
 
 impl Shared {
     fn followed(&self) -> MutexGuard<'_, Followed> {
-        self.followed.lock().expect("no holder panics")
+        self.followed.lock()
     }
 
     /// Whether controllers elect the master of this broker name.

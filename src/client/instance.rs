@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::connections::Connections;
@@ -269,7 +270,7 @@ impl Shared {
     }
 
     fn fetching(&self, topic: &str) -> Arc<tokio::sync::Mutex<()>> {
-        let mut fetching = self.fetching.lock().expect("no holder panics");
+        let mut fetching = self.fetching.lock();
         fetching.retain(|_, lock| lock.strong_count() > 0);
         if let Some(lock) = fetching.get(topic).and_then(Weak::upgrade) {
             return lock;
@@ -279,8 +280,8 @@ impl Shared {
         lock
     }
 
-    pub fn routes(&self) -> std::sync::MutexGuard<'_, RouteTable> {
-        self.routes.lock().expect("no holder panics")
+    pub fn routes(&self) -> parking_lot::MutexGuard<'_, RouteTable> {
+        self.routes.lock()
     }
 
     /// The address of a broker's master.

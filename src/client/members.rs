@@ -220,7 +220,7 @@ impl Shared {
         }
     }
 
-    pub fn members(&self) -> std::sync::MutexGuard<'_, Members> {
-        self.members.lock().expect("no holder panics")
+    pub fn members(&self) -> parking_lot::MutexGuard<'_, Members> {
+        self.members.lock()
     }
 }

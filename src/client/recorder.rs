@@ -4,8 +4,10 @@
 //! offset commit. So no broker knows of progress that the history lacks.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::error::Error;
 use super::message::{Message, Received};
@@ -248,11 +250,11 @@ impl Recorder {
 
 impl Inner {
     fn gathered(&self) -> MutexGuard<'_, Gathered> {
-        self.gathered.lock().expect("no holder panics")
+        self.gathered.lock()
     }
 
     fn flush(&self) -> Result<(), Error> {
-        let mut output = self.file.lock().expect("no holder panics");
+        let mut output = self.file.lock();
         let (entries, zero) = {
             let mut gathered = self.gathered();
             (std::mem::take(&mut gathered.entries), gathered.zero)

@@ -1,8 +1,9 @@
 //! Request-reply: the client's requests that still wait for their replies.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use super::instance::Shared;
@@ -50,7 +51,7 @@ impl Requests {
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().expect("no holder panics")
+        self.table.lock()
     }
 }
 

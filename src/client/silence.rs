@@ -3,8 +3,10 @@
 //! Requests skip such a silent NameServer. A task keeps probing it, and it is used again after its first response.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::error::Error;
 use super::instance::Shared;
@@ -34,7 +36,7 @@ struct State {
 
 impl Silence {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().expect("no holder panics")
+        self.0.lock()
     }
 }
 

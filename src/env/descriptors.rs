@@ -10,7 +10,9 @@
 //! | client connections, and those opened for clients | the rest, at least 1/4 |
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::file_cache::{FileCache, FileKey};
 use super::{ConnectionSlots, SlotBounds};
@@ -151,7 +153,7 @@ impl Descriptors {
     }
 
     fn stores(&self) -> MutexGuard<'_, Vec<Member>> {
-        self.stores.lock().unwrap_or_else(PoisonError::into_inner)
+        self.stores.lock()
     }
 }
 

@@ -7,10 +7,11 @@
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, FutureExt, Shared, select};
+use parking_lot::Mutex;
 
 use super::shared_name::servers_among;
 use super::{BoxFuture, Canary, Clock, Env, Net, spawn};
@@ -55,7 +56,7 @@ impl Name {
 impl Names {
     /// Returns the running or fresh lookup of `host`, or starts one with `begin`. The flag is true if it started one.
     fn ask(&self, host: &str, now: Duration, begin: impl FnOnce() -> BoxFuture<'static, Outcome>) -> (Name, bool) {
-        let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut names = self.0.lock();
         let kept = match names.get(host).map(|name| (name, name.look_up.peek())) {
             Some((name, Some(Ok(answer)))) if now >= name.began + FRESH_FOR => Some(answer.clone()),
             Some((name, Some(Err(_)))) => name.kept.clone(),
@@ -170,7 +171,7 @@ mod tests {
         for n in 0..=NAMES_MAX as u64 {
             ask(&names, &format!("host-{n}"), n, None);
         }
-        let kept = names.0.lock().unwrap();
+        let kept = names.0.lock();
         assert_eq!((kept.len(), kept.contains_key("host-0")), (NAMES_MAX, false));
     }
 

@@ -1,7 +1,8 @@
 //! Lets a process reach its own servers where they listen. Behind a mapped port, their advertised addresses work only outside.
 
 use std::net::SocketAddr;
-use std::sync::{PoisonError, RwLock};
+
+use parking_lot::RwLock;
 
 /// Gives the local address for an advertised `host:port` of one server, and `None` for any other.
 type Locator = Box<dyn Fn(&str) -> Option<SocketAddr> + Send + Sync>;
@@ -13,10 +14,10 @@ impl OwnServers {
     /// It stays until the process ends.
     #[cfg(feature = "tokio")]
     pub(crate) fn add(&self, locator: Locator) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).push(locator);
+        self.0.write().push(locator);
     }
 
     pub(super) fn locate(&self, advertised: &str) -> Option<SocketAddr> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).iter().find_map(|locate| locate(advertised))
+        self.0.read().iter().find_map(|locate| locate(advertised))
     }
 }

@@ -3,9 +3,10 @@
 //! Waiting tasks are woken in the order in which they began to wait. tokio's `watch` draws that order from the process's
 //! own random numbers, so a simulation that used it would not replay.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
+use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::Notify;
 
 struct Inner<T> {
@@ -28,7 +29,7 @@ pub(crate) struct Subscriber<T> {
 
 impl<T> Inner<T> {
     fn read(&self) -> RwLockReadGuard<'_, T> {
-        self.value.read().unwrap_or_else(PoisonError::into_inner)
+        self.value.read()
     }
 }
 
@@ -63,7 +64,7 @@ impl<T> Published<T> {
 
     /// Subscribers are told if `modify` returns `true`, and so is the caller.
     pub(crate) fn send_if_modified(&self, modify: impl FnOnce(&mut T) -> bool) -> bool {
-        let mut value = self.0.value.write().unwrap_or_else(PoisonError::into_inner);
+        let mut value = self.0.value.write();
         let is_modified = modify(&mut value);
         if is_modified {
             self.0.changes.count.fetch_add(1, Ordering::AcqRel);

@@ -1,6 +1,8 @@
 //! Tracks the fsyncs of a broker's commit log that take longer than clients wait, for its health reports.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::Millis;
 
@@ -61,7 +63,7 @@ impl SlowSyncs {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -8,8 +8,10 @@ pub(crate) mod neighbours;
 pub(crate) mod remoting;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::access::shown;
 use crate::actors::broker::handle::RoleHandle;
@@ -19,7 +21,7 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle};
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::state::tier::TierHandle;
-use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables, lite, lock};
+use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables, lite};
 use crate::env::{ConnectionId, LogLimit};
 use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::group_report::GroupReporter;
@@ -151,7 +153,7 @@ impl Backend {
             return Ok(());
         }
         let refusal = ForeignNamespace(shown(namespace).to_string());
-        if lock(&self.namespaces).pass(refusal.0.clone(), self.node.now()).is_some() {
+        if self.namespaces.lock().pass(refusal.0.clone(), self.node.now()).is_some() {
             tracing::warn!("{refusal}");
         }
         Err(refusal)

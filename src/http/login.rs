@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyper::http::uri::Authority;
 use hyper::{HeaderMap, StatusCode};
+use parking_lot::Mutex;
 
 use super::Site;
 use super::guard::header;
@@ -91,7 +91,7 @@ impl Logins {
     }
 
     fn save(&self, key: String, session: Session) {
-        let mut sessions = lock(&self.sessions);
+        let mut sessions = self.sessions.lock();
         sessions.insert(key, session);
         if sessions.len() > SESSIONS_MAX {
             let idlest = sessions.iter().min_by_key(|(_, session)| session.verified).map(|(key, _)| key.clone());
@@ -100,20 +100,16 @@ impl Logins {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Whether the cluster has access control. While no broker responds, the last verdict holds.
 pub(super) async fn is_required(site: &Site) -> bool {
     let now = site.env.clock.monotonic();
-    let known = *lock(&site.logins.needs_login);
+    let known = *site.logins.needs_login.lock();
     match (&site.logins.protection, known) {
         (Protection::Off, _) => false,
         (Protection::On { .. }, _) => true,
         (Protection::Unknown { .. }, Some((verdict, at))) if now < at + VERDICT_LIFETIME => verdict,
         (Protection::Unknown { .. }, _) => match serves_anybody(site).await {
-            Ok(accepted) => lock(&site.logins.needs_login).insert((!accepted, now)).0,
+            Ok(accepted) => site.logins.needs_login.lock().insert((!accepted, now)).0,
             Err(_) => known.is_some_and(|(verdict, _)| verdict),
         },
     }
@@ -144,7 +140,7 @@ pub(super) async fn identify(
     let basic_here = basic.map(|basic| format!("{basic};{}", visitor.ip()));
     let Some(key) = basic_here.as_deref().or(token(headers)) else { return Ok(None) };
     let now = site.env.clock.monotonic();
-    let known = lock(&site.logins.sessions).get(key).cloned();
+    let known = site.logins.sessions.lock().get(key).cloned();
     let (credentials, begun) = match (known.filter(|session| now < session.begun + SESSION_LIFETIME), basic) {
         (Some(session), _) if now < session.verified + VERDICT_LIFETIME => return Ok(Some(session.credentials)),
         (Some(session), _) => {
@@ -169,7 +165,7 @@ pub(super) async fn begin(site: &Site, visitor: SocketAddr, credentials: Credent
 
 pub(super) fn end(site: &Site, headers: &HeaderMap) {
     if let Some(token) = token(headers) {
-        lock(&site.logins.sessions).remove(token);
+        site.logins.sessions.lock().remove(token);
     }
 }
 
@@ -200,7 +196,7 @@ async fn log_in(site: &Site, visitor: SocketAddr, credentials: Credentials) -> R
     match verdict.as_ref().map_err(|problem| problem.status().as_u16()) {
         Ok(()) => tracing::info!(peer = %visitor, user, "a login over HTTP"),
         Err(status) => {
-            let mut refusals = lock(&site.logins.refusals);
+            let mut refusals = site.logins.refusals.lock();
             let now = site.env.clock.monotonic_ms();
             for (peer, held_back) in refusals.on_tick(now).into_iter().filter(|(_, held_back)| *held_back > 0) {
                 tracing::warn!(%peer, held_back, "more logins over HTTP were refused");

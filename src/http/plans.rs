@@ -4,9 +4,10 @@
 //! They are kept in memory. Forgetting one is safe: its confirmation is then refused, with a new plan.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use ring::digest::{SHA256, digest};
 use serde_json::json;
 
@@ -97,9 +98,8 @@ impl Plans {
     /// confirm at once do not both send the same messages.
     pub(super) fn claim(&self, id: &str, asked: &Asked) -> Claim<'_> {
         let is_busy = |table: &mut Table| table.running.contains(&asked.subject);
-        let waited = self.has_ended.wait_timeout_while(self.table(), WAIT_MAX, is_busy);
-        let (mut table, waited) = waited.unwrap_or_else(PoisonError::into_inner);
-        if waited.timed_out() {
+        let mut table = self.table();
+        if self.has_ended.wait_while_for(&mut table, is_busy, WAIT_MAX).timed_out() {
             return Claim::Busy;
         }
         let now = self.env.clock.monotonic();
@@ -131,7 +131,7 @@ impl Plans {
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock()
     }
 }
 

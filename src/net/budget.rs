@@ -8,9 +8,11 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::Context;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::gauge::{Charge, Gauge};
 use super::room::{FrameRoom, Room};
@@ -138,7 +140,7 @@ impl Budget {
     }
 
     fn may_log(&self, kind: &'static str) -> Option<Pass> {
-        self.logged.lock().unwrap_or_else(PoisonError::into_inner).pass(kind, self.clock.monotonic_ms())
+        self.logged.lock().pass(kind, self.clock.monotonic_ms())
     }
 }
 

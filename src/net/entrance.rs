@@ -2,12 +2,13 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::Prefixed;
@@ -197,7 +198,7 @@ impl Entrance {
             EntranceError::Io(_) => return,
         };
         self.refused.fetch_add(1, Ordering::Relaxed);
-        let pass = self.logged.lock().unwrap_or_else(PoisonError::into_inner).pass(kind, self.env.clock.monotonic_ms());
+        let pass = self.logged.lock().pass(kind, self.env.clock.monotonic_ms());
         if let Some(Pass { held_back }) = pass {
             tracing::warn!(%peer, why = %error, held_back, "refused a connection");
         }

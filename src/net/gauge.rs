@@ -1,7 +1,7 @@
 //! Counts bytes that connections hold, against a bound that they share.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Waker};
 
 use crate::sync::{AtomicUsize, Mutex, MutexGuard, Ordering};
@@ -62,7 +62,7 @@ impl Gauge {
     }
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 }
 

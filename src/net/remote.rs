@@ -1,9 +1,10 @@
 //! A connection to another server that opens on demand, and reconnects after a failure.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{FutureExt, Shared};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{NoRequests, OwnedConnection, Request, connect};
 use crate::env::{BoxFuture, Env};
@@ -116,7 +117,7 @@ impl Remote {
     }
 
     fn link(&self) -> MutexGuard<'_, Option<Link>> {
-        self.link.lock().unwrap_or_else(PoisonError::into_inner)
+        self.link.lock()
     }
 }
 

@@ -1,10 +1,12 @@
 //! The routes of topics, as the NameServers know them, for clients that ask a broker instead.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::actors::broker::route_lookup::{self, RouteResponse};
-use crate::actors::state::{Node, lock};
+use crate::actors::state::Node;
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::body::TopicRouteData;
@@ -66,7 +68,7 @@ impl Routes {
     /// Returns the addresses of all brokers of `broker_name` by broker id, if a previously fetched route lists that
     /// name.
     pub(crate) async fn brokers_of(&self, node: &Node, broker_name: &str) -> Option<BTreeMap<i64, String>> {
-        let topic = lock(&self.topics).get(broker_name)?.clone();
+        let topic = self.topics.lock().get(broker_name)?.clone();
         let route = self.of(node, &topic).await.ok()?;
         Some(route.broker_datas.iter().find(|broker| broker.broker_name == broker_name)?.broker_addrs.clone())
     }
@@ -79,7 +81,7 @@ impl Routes {
         is_usable: fn(&TopicRouteData) -> bool,
     ) -> Result<Arc<TopicRouteData>, BrokerError> {
         let now = node.now();
-        let (last, age_ms) = match lock(&self.known).get_mut(topic).filter(|known| is_usable(&known.route)) {
+        let (last, age_ms) = match self.known.lock().get_mut(topic).filter(|known| is_usable(&known.route)) {
             Some(known) if now.since(known.queried_at) < fresh_ms(node, &known.route) => {
                 return Ok(Arc::clone(&known.route));
             }
@@ -90,7 +92,7 @@ impl Routes {
         match route_lookup::ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
             RouteResponse::Route(route) | RouteResponse::MayBeStale(route) => Ok(self.keep(topic, route, node.now())),
             RouteResponse::NoSuchTopic => {
-                lock(&self.known).remove(topic);
+                self.known.lock().remove(topic);
                 Err(BrokerError::TopicNotExist { topic: topic.to_owned() })
             }
             RouteResponse::Nothing => last.ok_or_else(|| BrokerError::NoNameServer { topic: topic.to_owned() }),
@@ -99,8 +101,8 @@ impl Routes {
 
     fn keep(&self, topic: &str, route: TopicRouteData, queried_at: Millis) -> Arc<TopicRouteData> {
         let route = Arc::new(route);
-        let mut known = lock(&self.known);
-        let mut topics = lock(&self.topics);
+        let mut known = self.known.lock();
+        let mut topics = self.topics.lock();
         if known.len() >= ROUTES_MAX && !known.contains_key(topic) {
             // Evict the older half at once, so that a full cache is not scanned for each new topic.
             let mut times: Vec<Millis> = known.values().map(|known| known.queried_at).collect();

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use super::messages::record_at;
 use super::send::tags_code;
 use crate::access::shown;
-use crate::actors::state::{Lane, Log, Node, Tables, lock, store_failure};
+use crate::actors::state::{Lane, Log, Node, Tables, store_failure};
 use crate::broker::admin::losses::Loss;
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::offsets::is_accounted;
@@ -38,7 +38,7 @@ pub(crate) async fn send_back(
     unit_mode: bool,
 ) -> Result<(), BrokerError> {
     let group = request.group;
-    if keeps == Keeps::Never && tables.is_master() && lock(&tables.send_backs).is_taken(request, node.now()) {
+    if keeps == Keeps::Never && tables.is_master() && tables.send_backs.lock().is_taken(request, node.now()) {
         return Ok(());
     }
     let record =
@@ -47,7 +47,7 @@ pub(crate) async fn send_back(
     let stored = store_copy(node, log, tables, request, record, unit_mode).await;
     let is_in_log = stored.is_ok();
     match &stored {
-        Ok(_) if keeps == Keeps::Never => lock(&tables.send_backs).note_taken(request, node.now()),
+        Ok(_) if keeps == Keeps::Never => tables.send_backs.lock().note_taken(request, node.now()),
         Ok(_) => {}
         Err(error) => log_refusal(node, tables, group, error),
     }
@@ -77,7 +77,7 @@ pub(crate) fn on_first(tables: &Tables, group: &str, connection: ConnectionId) {
 }
 
 fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
-    let passed = lock(&tables.send_backs).log_limit.pass(shown(group).to_string(), node.now());
+    let passed = tables.send_backs.lock().log_limit.pass(shown(group).to_string(), node.now());
     if let Some(Pass { held_back }) = passed {
         tracing::warn!(group = shown(group), %error, held_back, "cannot take back a failed message for its retry");
     }
@@ -86,7 +86,7 @@ fn log_refusal(node: &Node, tables: &Tables, group: &str, error: &BrokerError) {
 /// Starts a task that stores the retries of the group's refused send-backs. Call it at each of the group's heartbeats.
 pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<Tables>, lane: &Lane, group: &str) {
     let refused = tables.offsets().refused_send_backs(group);
-    if refused.is_empty() || !tables.is_master() || !lock(&tables.send_backs).in_progress.insert(group.into()) {
+    if refused.is_empty() || !tables.is_master() || !tables.send_backs.lock().in_progress.insert(group.into()) {
         return;
     }
     let node = Arc::clone(node);
@@ -98,7 +98,7 @@ pub(crate) fn take_back_refused(node: &Arc<Node>, log: &Arc<Log>, tables: &Arc<T
         if let Err(error) = take_back(&node, &log, &tables, &lane, &group, refused).await {
             log_refusal(&node, &tables, &group, &error);
         }
-        lock(&tables.send_backs).in_progress.remove(&*group);
+        tables.send_backs.lock().in_progress.remove(&*group);
     });
 }
 

@@ -2,12 +2,12 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use parking_lot::Mutex;
 
-use crate::actors::state::lock;
 use crate::env::{BoxFuture, Env, Listener, Stream};
 use crate::frontend::Backend;
 use crate::frontend::grpc::GrpcPort;
@@ -92,8 +92,8 @@ impl Front {
     #[cfg(feature = "tokio")]
     pub(super) fn take_grpc(&self, backend: &Arc<Backend>, listener: Box<dyn Listener>, address: SocketAddr) {
         if let Some(member) = self.member() {
-            *lock(&member.grpc) = Some(KeptListener(Arc::new(listener.into()), address));
-            *lock(&self.grpc) = member.serve_grpc(backend);
+            *member.grpc.lock() = Some(KeptListener(Arc::new(listener.into()), address));
+            *self.grpc.lock() = member.serve_grpc(backend);
         }
     }
 
@@ -111,7 +111,7 @@ impl Front {
         if let Some(member) = self.member() {
             self.drain_grpc(DETACH_LIMIT).await;
             member.service.attach(backend);
-            *lock(&self.grpc) = member.serve_grpc(backend);
+            *self.grpc.lock() = member.serve_grpc(backend);
         }
     }
 
@@ -119,7 +119,7 @@ impl Front {
     /// at most `limit`.
     pub(super) async fn drain(&self, limit: Duration) {
         if let Some(member) = self.member() {
-            lock(&member.grpc).take();
+            member.grpc.lock().take();
         }
         self.drain_grpc(limit).await;
         match &self.remoting {
@@ -133,7 +133,7 @@ impl Front {
     }
 
     async fn drain_grpc(&self, limit: Duration) {
-        let grpc = lock(&self.grpc).take();
+        let grpc = self.grpc.lock().take();
         if let Some(grpc) = grpc {
             grpc.drain(limit).await;
         }
@@ -142,7 +142,7 @@ impl Front {
 
 impl Member {
     fn serve_grpc(&self, backend: &Arc<Backend>) -> Option<GrpcPort> {
-        let listener = Box::new(lock(&self.grpc).clone()?);
+        let listener = Box::new(self.grpc.lock().clone()?);
         Some(GrpcPort::serve(backend, listener, self.service.shared_budget(), Arc::clone(&self.threads)))
     }
 }

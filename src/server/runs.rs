@@ -1,15 +1,16 @@
 //! Holds a broker's current *run*, which lasts from opening its store to closing it. With failover, starts the next run
 //! when one ends.
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use anyhow::Result;
+use parking_lot::Mutex;
 
 use super::front::Front;
 use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
-use crate::actors::state::{Settings, lock};
+use crate::actors::state::Settings;
 use crate::config::broker::BrokerRole;
 use crate::config::{promises, retirement};
 use crate::env::spawn;
@@ -41,7 +42,7 @@ impl Runs {
     }
 
     pub(super) fn current_run(&self) -> Arc<Run> {
-        Arc::clone(&lock(&self.current_run))
+        Arc::clone(&self.current_run.lock())
     }
 
     async fn reopen(&self) -> Result<()> {
@@ -67,7 +68,7 @@ impl Runs {
         let (next, file) = Run::start(&self.setup, settings, run.replication.ha.left_behind()).await?;
         next.backend.node.set_stored_settings(stored);
         let next = Arc::new(next);
-        *lock(&self.current_run) = Arc::clone(&next);
+        *self.current_run.lock() = Arc::clone(&next);
         self.front.attach(&next.backend).await;
         next.announce(file).await
     }

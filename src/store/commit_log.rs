@@ -6,8 +6,10 @@
 use std::collections::VecDeque;
 use std::io;
 use std::ops::{Deref, Range};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
+
+use parking_lot::RwLock;
 
 use super::cold::Wait;
 use super::positions::Positions;
@@ -52,12 +54,12 @@ impl CommitLog {
     }
 
     pub(crate) fn segments(&self) -> Arc<Segments> {
-        Arc::clone(&self.segments.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.segments.read())
     }
 
     /// Applies `change` to the list of segments. Readers keep the version that they already hold.
     pub(crate) fn change_segments(&self, change: impl FnOnce(&mut Segments)) {
-        let mut current = self.segments.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.segments.write();
         change(Arc::make_mut(&mut current));
     }
 

@@ -11,7 +11,9 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::consume_queue::{CQ_UNIT_SIZE, ConsumeQueue};
 use super::derive;
@@ -47,7 +49,7 @@ enum State {
 
 impl CorruptRecords {
     fn records(&self) -> MutexGuard<'_, BTreeMap<u64, State>> {
-        self.records.lock().unwrap_or_else(PoisonError::into_inner)
+        self.records.lock()
     }
 }
 

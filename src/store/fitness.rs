@@ -1,8 +1,6 @@
 //! Rates whether this broker's store is healthy enough for the master role. A master with a full disk postpones
 //! deleting unexpired segments while a healthier replica can take over.
 
-use std::sync::PoisonError;
-
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
 use super::retention::RetentionPolicy;
@@ -32,11 +30,11 @@ impl Store {
     /// Sets the fitness of the replica that can take over as the master, if there is one. While that replica is [fit
     /// enough](Fitness::relieves), retention neither deletes unexpired segments nor stops writes.
     pub(crate) fn await_successor(&self, fitness: Option<Fitness>) {
-        *self.successor.lock().unwrap_or_else(PoisonError::into_inner) = fitness;
+        *self.successor.lock() = fitness;
     }
 
     pub(super) fn successor(&self) -> Option<Fitness> {
-        *self.successor.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.successor.lock()
     }
 
     /// The disk space on the partitions of the commit log and of the consume queues.

@@ -1,8 +1,10 @@
 //! [`Store`]: the shared handle through which any thread reads, without waiting for the log writer.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::batch::TagsCode;
 use super::commit_log::CommitLog;
@@ -265,6 +267,6 @@ impl Store {
 
     /// Lets another process open the store.
     pub(crate) fn unlock(&self) {
-        self.lock.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.lock.lock().take();
     }
 }

@@ -7,7 +7,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::error::StoreError;
 use super::handle::Store;
@@ -114,7 +116,7 @@ impl Holds {
 
     /// Adds a callback that runs when half or parked messages block retention, and must be written again.
     pub(crate) fn on_blocking(&self, roll: Box<dyn Fn() + Send + Sync>) {
-        self.rollers.lock().unwrap_or_else(PoisonError::into_inner).push(roll);
+        self.rollers.lock().push(roll);
     }
 
     pub(super) fn on_pass(&self) {
@@ -147,31 +149,31 @@ impl Holds {
 
     /// What keeps the oldest segment, while the disk is above `diskMaxUsedSpaceRatio`.
     pub(crate) fn blockers(&self) -> Vec<Hold> {
-        self.blockers.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.blockers.lock().clone()
     }
 
     /// The warnings of a master's health.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let of_bucket = self.bucket_warnings.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let of_bucket = self.bucket_warnings.lock().clone();
         self.blockers().iter().map(|hold| format!("the disk is filling, and {hold}")).chain(of_bucket).collect()
     }
 
     pub(crate) fn set_bucket_warnings(&self, warnings: Vec<String>) {
-        *self.bucket_warnings.lock().unwrap_or_else(PoisonError::into_inner) = warnings;
+        *self.bucket_warnings.lock() = warnings;
     }
 
     fn set_blockers(&self, blockers: Vec<Hold>) {
-        *self.blockers.lock().unwrap_or_else(PoisonError::into_inner) = blockers;
+        *self.blockers.lock() = blockers;
     }
 
     /// Whether consumer groups hold a filling disk. They free it only by passing their failed messages, so a full disk then
     /// takes every group's retries and dead letters: the blockers name only the group that is furthest behind.
     pub(crate) fn waits_for_groups(&self) -> bool {
-        self.blockers.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|hold| hold.waiter.group().is_some())
+        self.blockers.lock().iter().any(|hold| hold.waiter.group().is_some())
     }
 
     fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
-        self.delays.lock().unwrap_or_else(PoisonError::into_inner)
+        self.delays.lock()
     }
 }
 
@@ -276,7 +278,7 @@ impl Store {
         let mut holds = Vec::from_iter(self.reserved_from(now, reserved_ms));
         // No segment is deleted before the bucket has it, but some topics are read only from the local log.
         let is_local = |topic: &str| !self.tier.has_bucket() || is_internal_topic(topic) || self.lite.is_parent(topic);
-        let mut positions = self.holds.positions.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut positions = self.holds.positions.lock();
         let known = std::mem::take(&mut *positions);
         for Unread { queue, from, waiter } in promises.unread(self).into_iter().filter(|it| is_local(it.queue.topic()))
         {
@@ -319,7 +321,7 @@ impl Store {
         }
         self.holds.roll_below.store(roll_below.unwrap_or_default().0, Ordering::Release);
         if blocks(TRANS_HALF_TOPIC) || roll_below.is_some() {
-            self.holds.rollers.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|roll| roll());
+            self.holds.rollers.lock().iter().for_each(|roll| roll());
         }
     }
 

@@ -11,10 +11,11 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use parking_lot::MutexGuard;
 
 use super::consume_queue::ConsumeQueue;
 use super::handle::Store;
@@ -181,7 +182,7 @@ impl Store {
     }
 
     pub(super) fn preload(&self) -> MutexGuard<'_, Preload> {
-        self.preload.lock().unwrap_or_else(PoisonError::into_inner)
+        self.preload.lock()
     }
 }
 

@@ -1,8 +1,10 @@
 //! Whether the store takes writes, and if not, why.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::error::{Refusal, StoreError};
 
@@ -68,7 +70,7 @@ impl WriteState {
     }
 
     fn reasons(&self) -> MutexGuard<'_, BTreeMap<Refusal, Arc<str>>> {
-        self.reasons.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reasons.lock()
     }
 }
 

@@ -12,7 +12,7 @@ use crate::support::{ANY_DISK_SPACE_VARIABLE, Server, Tools, eventually, serve};
 async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() {
     let (env, faults) = failing_world();
     let data = TempDir::new().unwrap();
-    let leave_gib = |free: u64| *faults.space.lock().unwrap() = Some(Space { total: 1 << 40, available: free << 30 });
+    let leave_gib = |free: u64| *faults.space.lock() = Some(Space { total: 1 << 40, available: free << 30 });
     leave_gib(50);
     let cluster = Embedded::start(&env, data.path(), "cleanResourceInterval=100").await.unwrap();
     let client = Client::new(&env, cluster.nameserver()).unwrap();

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
+use parking_lot::{Mutex, MutexGuard};
 
 const PAGE: u64 = 4096;
 
@@ -194,7 +195,7 @@ impl MemDisk {
     }
 
     fn lock_state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap()
+        self.state.lock()
     }
 
     fn apply(&self, op: Op) -> io::Result<()> {

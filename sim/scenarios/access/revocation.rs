@@ -1,12 +1,13 @@
 //! An administrator grants and revokes a user's rights while brokers crash, and a slave is promoted in the end.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::{Command, request, response};
+use parking_lot::Mutex;
 use serde_json::json;
 
 use super::checker::{CONFIDENTIAL, Journal, Window};
@@ -96,12 +97,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let promoted = world.now();
     admin.stay(1_500).await?;
     let got = |code, since| {
-        journal
-            .lock()
-            .unwrap()
-            .attempts
-            .iter()
-            .any(|it| it.broker == slave && it.response == code && it.during.start > since)
+        journal.lock().attempts.iter().any(|it| it.broker == slave && it.response == code && it.during.start > since)
     };
     sometimes!(got(response::NO_PERMISSION, promoted), "a promoted slave refused what its master had revoked");
     admin.grant(false).await?;
@@ -110,7 +106,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.kill(machine);
 
     let stored = admin.read_all().await?;
-    journal.lock().unwrap().judge(&world, &stored)?;
+    journal.lock().judge(&world, &stored)?;
     match got(response::SUCCESS, granted) {
         true => Ok(()),
         false => Err(Violation::new(GRANTED, "the promoted broker serves the user no request")),
@@ -173,7 +169,7 @@ impl Administrator {
 
     /// With `everywhere`, it repeats each step until the slave has it too.
     async fn change(&self, is_granted: bool, steps: Vec<Command>, everywhere: bool) -> Verdict {
-        if let Some(window) = self.journal.lock().unwrap().windows.last_mut() {
+        if let Some(window) = self.journal.lock().windows.last_mut() {
             window.during.end = self.world.now();
         }
         let mut brokers = vec![self.master];
@@ -190,11 +186,7 @@ impl Administrator {
             brokers = if is_copied { vec![self.master, self.slave] } else { vec![self.master] };
         }
         sometimes!(brokers.len() == 1, "a slave lacked a change of rights");
-        self.journal.lock().unwrap().windows.push(Window {
-            during: self.world.now()..Duration::MAX,
-            is_granted,
-            brokers,
-        });
+        self.journal.lock().windows.push(Window { during: self.world.now()..Duration::MAX, is_granted, brokers });
         Ok(())
     }
 
@@ -207,7 +199,7 @@ impl Administrator {
 
     async fn publish(&self) -> Verdict {
         let body = format!("admin {}", self.world.next_message());
-        self.journal.lock().unwrap().published.insert(body.clone(), self.world.now());
+        self.journal.lock().published.insert(body.clone(), self.world.now());
         self.ask(user::send(TOPIC, &body), |_| true).await.map(drop)
     }
 

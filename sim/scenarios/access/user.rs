@@ -1,11 +1,12 @@
 //! A user who never gives up: it sends, polls and looks at both brokers, over connections that stay open.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::env::Credentials;
 use metaq::proto::message::{BodyCrc, Parsed, parse};
 use metaq::proto::remoting::{Command, request};
+use parking_lot::Mutex;
 
 use super::checker::{Attempt, Journal};
 use crate::client::Remote;
@@ -51,14 +52,7 @@ pub(super) async fn keep_trying(
             offset = answer.ext("nextBeginOffset").and_then(|next| next.parse().ok()).unwrap_or(offset);
             let during = began..world.now();
             let received = bodies(&answer.body);
-            journal.lock().unwrap().attempts.push(Attempt {
-                broker,
-                during,
-                request,
-                response: answer.code,
-                sent,
-                received,
-            });
+            journal.lock().attempts.push(Attempt { broker, during, request, response: answer.code, sent, received });
         }
         world.sleep(Duration::from_millis(pause_ms)).await;
     }

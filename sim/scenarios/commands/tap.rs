@@ -2,13 +2,14 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use metaq::env::{Listener, Net, Stream};
 use metaq::proto::remoting::{Command, frame, own_request, request};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::interruptions::Mishap;
 
@@ -79,7 +80,7 @@ impl Tap {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no holder panics")
+        self.state.lock()
     }
 
     fn poll_released(&self, cx: &Context<'_>) -> Poll<()> {

@@ -1,7 +1,7 @@
 //! The cluster on which commands are tried: it runs command lines, prepares cases, and waits until it is whole.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -10,6 +10,7 @@ use metaq::env::OpenMode;
 use metaq::proto::controller::Overview;
 use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::remoting::{Command, own_request, request, response};
+use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::servers::{Servers, credentials, master, master_of};
@@ -104,7 +105,7 @@ impl Testbed {
         let printed = Arc::clone(&last_line);
         let note = move |text: &str| {
             world.note(terminal, What::History, &[], text);
-            *printed.lock().expect("no holder panics") = text.to_owned();
+            *printed.lock() = text.to_owned();
         };
         let (name, words) = table::split(&line);
         let outcome = operator.launch(&name, &words, note);

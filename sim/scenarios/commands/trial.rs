@@ -253,7 +253,7 @@ impl<'a> Trials<'a> {
     async fn outcome(&self, running: Running) -> Result<()> {
         let ended = select(running.outcome, self.world.sleep(COMMAND_LIMIT)).await;
         self.testbed.clear_terminal();
-        let last_line = running.last_line.lock().expect("no holder panics").clone();
+        let last_line = running.last_line.lock().clone();
         match ended {
             Either::Left((outcome, _)) => outcome?.map(drop),
             Either::Right(_) => bail!("it does not end, and has last printed `{last_line}`"),

@@ -1,12 +1,13 @@
 //! Requests that are replied to.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::client::{Action, Client, ConsumeFrom, Message};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
@@ -68,10 +69,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     faults::heal(&world);
     world.sleep(WELL).await;
     // Everything is well: the same clients are answered.
-    asked.lock().expect("no holder panics").replied = 0;
+    asked.lock().replied = 0;
     let last = ask(&world, &cluster, ASKERS, &asked);
     last.await.map_err(|_| Violation::new("clients live", "an asker was killed"))?;
-    let replied = asked.lock().expect("no holder panics").replied;
+    let replied = asked.lock().replied;
     if replied < REQUESTS_EACH {
         let finding = format!("of {REQUESTS_EACH} requests without a fault {replied} were answered");
         return Err(Violation::new("requests are answered", finding));
@@ -92,7 +93,7 @@ fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>
         let producer = client.producer(format!("asker-{index}")).start().expect("the only one");
         for _ in 0..REQUESTS_EACH {
             let number = world.next_message();
-            asked.lock().expect("no holder panics").sent.insert(number);
+            asked.lock().sent.insert(number);
             let began = world.now();
             let reply = producer.request(Message::new(TOPIC, number.to_be_bytes()), LIMIT).await;
             let took = world.now() - began;
@@ -100,7 +101,7 @@ fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>
                 world.violated(Violation::new("requests end in time", format!("one took {took:?}: {reply:?}")));
             }
             if let Ok(reply) = reply {
-                asked.lock().expect("no holder panics").replied += 1;
+                asked.lock().replied += 1;
                 if reply.body != number.to_be_bytes() {
                     let finding = format!("{number} was asked, and {:?} replied", reply.body);
                     world.violated(Violation::new("each request gets its own reply", finding));
@@ -130,7 +131,7 @@ fn reply(world: &World, nameservers: &str, node: NodeId, asked: &Arc<Mutex<Asked
             let asked = Arc::clone(&asked);
             async move {
                 let number = request.body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
-                if !asked.lock().expect("no holder panics").sent.contains(&number) {
+                if !asked.lock().sent.contains(&number) {
                     world.violated(Violation::new("each request gets its own reply", "a request that nobody sent"));
                 }
                 // The one who asked may not wait any more.

@@ -1,13 +1,14 @@
 //! Single stories of the client library: a lock that is lost in the middle of a call, and routes that a NameServer forgets.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join;
 use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::client::peer::{Peer, Retry};
@@ -66,8 +67,8 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
             producer.send_to(Message::new(TOPIC, "b"), &sent.queue).await.expect("no fault yet");
             let consumer = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
             let listen = move |message: Arc<metaq::client::Received>| {
-                let first = calls.lock().expect("no holder panics").is_empty();
-                calls.lock().expect("no holder panics").push((message.offset, message.reconsume_times));
+                let first = calls.lock().is_empty();
+                calls.lock().push((message.offset, message.reconsume_times));
                 let finished = Arc::clone(&finished);
                 let world = world.clone();
                 async move {
@@ -84,7 +85,7 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
         })
     };
     let (client, consumer, queue) = ids.await.map_err(|_| Violation::new("clients live", "the member was killed"))?;
-    let seen = || calls.lock().expect("no holder panics").clone();
+    let seen = || calls.lock().clone();
     while seen().is_empty() {
         world.sleep(Duration::from_millis(10)).await;
     }

@@ -1,13 +1,14 @@
 //! Listeners that fail in each possible way. Every message has to come exactly as often and as late as promised.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::pending;
 use metaq::client::{Action, Client, ConsumeFrom, Error, OrderlyAction, Received};
 use metaq::proto::body::SubscriptionGroupConfig;
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::client::Member;
@@ -116,7 +117,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         let mut hopeless = Vec::new();
         for message in &messages {
             let fate = fate_of(*message);
-            let seen = calls.lock().expect("no holder panics").remove(&(group, *message));
+            let seen = calls.lock().remove(&(group, *message));
             let seen = seen.unwrap_or_default();
             let (pauses, is_dead) = schedule(fate, group, retries);
             if !is_on_schedule(&seen, &pauses) {
@@ -192,7 +193,7 @@ async fn consume(
             let finding = format!("{number} came with the topic {} and the tag {:?}", message.topic, message.tag());
             world.violated(Violation::new("messages arrive whole", finding));
         }
-        let mut calls = calls.lock().expect("no holder panics");
+        let mut calls = calls.lock();
         let its = calls.entry((group, number)).or_default();
         its.push((world.now(), message.reconsume_times));
         (fate_of(number), its.len() == 1)

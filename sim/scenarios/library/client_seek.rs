@@ -1,7 +1,7 @@
 //! Members of a group that go on elsewhere in their queues while calls of the listener run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -9,6 +9,7 @@ use metaq::client::{
     Action, Client, ConsumeFrom, Error, MessageQueue, OrderlyAction, Position, PushConsumer, Received,
 };
 use metaq::config::broker::FlushDiskType;
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
@@ -59,32 +60,32 @@ impl Calls {
     async fn listen(self, world: World, random: Arc<Mutex<Stream>>, message: Arc<Received>) {
         let call = Call { offset: message.offset, began: world.now(), ended: false };
         let number = {
-            let mut table = self.0.lock().expect("no holder panics");
+            let mut table = self.0.lock();
             let calls = table.entry((*message.queue).clone()).or_default();
             calls.push(call);
             calls.len() - 1
         };
         let pause = {
-            let mut random = random.lock().expect("no holder panics");
+            let mut random = random.lock();
             // Some calls outlive the seek that makes them void, and the next commit.
             if random.chance(100) { random.below(12_000) } else { random.below(300) }
         };
         world.sleep(Duration::from_millis(pause)).await;
-        if let Some(calls) = self.0.lock().expect("no holder panics").get_mut(&*message.queue) {
+        if let Some(calls) = self.0.lock().get_mut(&*message.queue) {
             calls[number].ended = true;
         }
     }
 
     /// Offsets of a queue whose calls began at `since` or later and have ended.
     fn consumed(&self, queue: &MessageQueue, since: Duration) -> BTreeSet<i64> {
-        let table = self.0.lock().expect("no holder panics");
+        let table = self.0.lock();
         let calls = table.get(queue).map_or(&[][..], |calls| calls);
         calls.iter().filter(|call| call.began >= since && call.ended).map(|call| call.offset).collect()
     }
 
     /// Whether a call of a queue began at `since` or later.
     fn any(&self, queue: &MessageQueue, since: Duration) -> bool {
-        let table = self.0.lock().expect("no holder panics");
+        let table = self.0.lock();
         table.get(queue).is_some_and(|calls| calls.iter().any(|call| call.began >= since))
     }
 }

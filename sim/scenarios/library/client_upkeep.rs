@@ -1,12 +1,13 @@
 //! What the client library does by the clock: heartbeats, lock renewals, the end of a lease, commits, the periodic rebalance.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::pending;
 use metaq::client::{Client, ConsumeFrom, OrderlyAction};
 use metaq::proto::body::SubscriptionGroupConfig;
+use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::client::requests;
@@ -69,7 +70,7 @@ struct Running(World, Calls, usize);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.1.lock().expect("no holder panics")[self.2].1 = Some(self.0.now());
+        self.1.lock()[self.2].1 = Some(self.0.now());
     }
 }
 
@@ -82,7 +83,7 @@ fn hang(cluster: &Cluster, node: NodeId, calls: &Calls) {
         let client = Client::new(&listener.env(node), &nameservers).expect("the addresses are fine");
         let builder = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
         let hang = move |_| {
-            let mut calls = seen.lock().expect("no holder panics");
+            let mut calls = seen.lock();
             calls.push((listener.now(), None));
             let running = Running(listener.clone(), Arc::clone(&seen), calls.len() - 1);
             async move {
@@ -109,7 +110,7 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
         // The last queue becomes the newcomer's, who has to wait for the call all the same.
         hang(&cluster, world.add_node("newcomer"), &calls);
     }
-    let seen = || calls.lock().expect("no holder panics").clone();
+    let seen = || calls.lock().clone();
 
     world.sleep(QUIET / 2 + Duration::from_millis(world.random("lease").below(10_000))).await;
     let to_broker = |port: Option<&u64>| port == Some(&u64::from(BROKER_PORT));

@@ -1,12 +1,13 @@
 //! A POP consumer on the remoting protocol. It records each request and each response.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use metaq::proto::body::{ConsumerOffsetSerializeWrapper, from_slice};
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::{Command, request, response};
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 
 use crate::checkers::Violation;
@@ -34,7 +35,7 @@ pub(super) struct Shared {
 
 impl Shared {
     pub fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().expect("no holder panics")
+        self.seen.lock()
     }
 }
 
@@ -88,7 +89,7 @@ impl Consumer {
 
     /// The next request goes to the present master.
     pub fn follow_routes(&mut self) {
-        let master = *self.shared.master.lock().expect("no holder panics");
+        let master = *self.shared.master.lock();
         self.remote.take_if(|(broker, _)| *broker != master);
     }
 
@@ -196,7 +197,7 @@ impl Consumer {
     /// SUCCESS and `negative` are the clear responses.
     async fn call(&mut self, command: Command, wait_ms: u64, negative: i32) -> (Call, Option<Command>) {
         let world = &self.shared.world;
-        let master = *self.shared.master.lock().expect("no holder panics");
+        let master = *self.shared.master.lock();
         let connect = || (master, Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(master))));
         let (broker, remote) = self.remote.get_or_insert_with(connect);
         let broker = *broker;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use madsim::task::JoinHandle;
@@ -11,6 +11,7 @@ use metaq::config::broker::BrokerRole;
 use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::Command;
+use parking_lot::Mutex;
 
 use super::consumer::{Ask, Consumer, Handle, Shared};
 use super::{habits, inside};
@@ -146,7 +147,7 @@ impl PopGroup {
         let old = self.master();
         self.shared.seen().replaced = Some(old);
         promote_newest(&mut self.cluster).await?;
-        *self.shared.master.lock().expect("no holder panics") = self.master();
+        *self.shared.master.lock() = self.master();
         master_is_routed(&self.cluster).await?;
         Ok(old)
     }

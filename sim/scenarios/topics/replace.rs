@@ -2,13 +2,14 @@
 
 mod application;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::try_join;
 use metaq::proto::body::{TopicConfig, from_slice};
 use metaq::proto::remoting::{Command, request, response};
+use parking_lot::Mutex;
 
 use self::application::{AWAY, App, FIFO, GROUPS, LATE, PLAIN};
 use crate::checkers::Violation;
@@ -87,7 +88,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     launch(&stage, &progress);
     let mut has_late = false;
     let mut unseeded_since = None;
-    while progress.lock().unwrap().outcome.is_none() && world.now() < deadline {
+    while progress.lock().outcome.is_none() && world.now() < deadline {
         world.sleep(Duration::from_secs(1)).await;
         if world.now() > late_at
             && !has_late
@@ -96,15 +97,14 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             has_late = make(&stage, LATE).await.is_ok();
             app.book().has_late = has_late;
         }
-        if undo_at.is_some_and(|at| world.now() > at) && !std::mem::replace(&mut progress.lock().unwrap().undoes, true)
-        {
-            progress.lock().unwrap().outcome = None;
+        if undo_at.is_some_and(|at| world.now() > at) && !std::mem::replace(&mut progress.lock().undoes, true) {
+            progress.lock().outcome = None;
             app.book().may_overtake = true;
             kill(&world);
         }
         watch(&stage, &app, &mut unseeded_since).await?;
     }
-    let Progress { kills, undoes, outcome } = progress.lock().unwrap().clone();
+    let Progress { kills, undoes, outcome } = progress.lock().clone();
     outcome
         .unwrap_or(Err(format!("it still runs after {} s", LIMIT.as_secs())))
         .map_err(|error| Violation::new(ENDS, error))?;
@@ -162,7 +162,7 @@ fn launch(stage: &Stage, progress: &Arc<Mutex<Progress>>) {
         let nameservers = nameservers.clone();
         world.clone().spawn_local(node, move || async move {
             // A kill can come after the command has ended.
-            if progress.lock().unwrap().outcome.is_some() {
+            if progress.lock().outcome.is_some() {
                 return;
             }
             let random = Arc::new(Mutex::new(world.random(&format!("kills {}", world.incarnation(node)))));
@@ -172,8 +172,8 @@ fn launch(stage: &Stage, progress: &Arc<Mutex<Progress>>) {
                 let random = Arc::clone(&random);
                 let note = move |line: &str| {
                     teller.note(node, What::History, &[], line);
-                    let mut told = told.lock().unwrap();
-                    let mut random = random.lock().unwrap();
+                    let mut told = told.lock();
+                    let mut random = random.lock();
                     if told.kills < KILLS_MAX && !line.starts_with(' ') && random.chance(400) {
                         told.kills += 1;
                         teller.later(Duration::from_micros(random.below(30_000)), kill);
@@ -181,7 +181,7 @@ fn launch(stage: &Stage, progress: &Arc<Mutex<Progress>>) {
                 };
                 let old = broker_name(OLD);
                 let new = broker_name(NEW);
-                let undoes = progress.lock().unwrap().undoes;
+                let undoes = progress.lock().undoes;
                 let words = [
                     &old,
                     "--with",
@@ -199,14 +199,14 @@ fn launch(stage: &Stage, progress: &Arc<Mutex<Progress>>) {
                 match outcome.map_err(|error| format!("{error:#}")) {
                     // Nothing was changed yet.
                     Err(error) if error.contains("`--undo` needs the plan") => {
-                        return progress.lock().unwrap().outcome = Some(Ok(()));
+                        return progress.lock().outcome = Some(Ok(()));
                     }
-                    Ok(_) => return progress.lock().unwrap().outcome = Some(Ok(())),
+                    Ok(_) => return progress.lock().outcome = Some(Ok(())),
                     Err(error) => world.note(node, What::History, &[], &error),
                 }
                 world.sleep(Duration::from_secs(15)).await;
             }
-            progress.lock().unwrap().outcome = Some(Err("it has failed five times in a row".to_owned()));
+            progress.lock().outcome = Some(Err("it has failed five times in a row".to_owned()));
         });
     });
     stage.world.run_program(node);

@@ -7,11 +7,12 @@ mod summary;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::env::Canary;
+use parking_lot::Mutex;
 
 use self::shares::Shares;
 pub use self::summary::{Effect, Failure, Part, Summary};
@@ -77,7 +78,7 @@ impl Campaign {
             Extent::Time { first_seed, lasts } => sweep.for_time(*first_seed, *lasts),
         }
 
-        let mut summary = sweep.summary.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let mut summary = sweep.summary.into_inner();
         summary.wall_s = sweep.stopwatch.elapsed().as_secs_f64();
         summary.interrupted = self.is_interrupted();
         summary.finish();
@@ -118,9 +119,9 @@ impl Running<'_> {
         let shares = Mutex::new(Shares::new(&self.campaign.weights()));
         in_parallel(self.campaign.jobs, usize::MAX, &|index| {
             let began = self.stopwatch.elapsed();
-            let Some(turn) = lock(&shares).next(began < lasts) else { return false };
+            let Some(turn) = shares.lock().next(began < lasts) else { return false };
             let goes_on = self.make_run(index, turn.scenario, first_seed + index as u64);
-            lock(&shares).charge(turn, self.stopwatch.elapsed() - began);
+            shares.lock().charge(turn, self.stopwatch.elapsed() - began);
             goes_on
         });
     }
@@ -130,7 +131,7 @@ impl Running<'_> {
         let Some(run) = self.child(scenario, seed) else { return false };
         let again = if index.is_multiple_of(AUDIT_EVERY) { self.child(scenario, seed) } else { None };
 
-        let mut summary = lock(&self.summary);
+        let mut summary = self.summary.lock();
         if !run.passed {
             (self.failed)(&run);
         }
@@ -156,10 +157,6 @@ impl Running<'_> {
         }
         Some(run)
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

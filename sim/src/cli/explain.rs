@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use std::sync::Mutex;
 
 use anyhow::{Context, bail};
+use parking_lot::Mutex;
 use sim::children::child_of_plan;
 use sim::files;
 use sim::plan::Plan;
@@ -31,7 +31,7 @@ pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> a
     eprintln!("{:>5} runs: {}", 0, size(plan));
     let shown = Mutex::new(size(plan));
     let shrunk = shrinking::shrink(plan, &effort, &|best, runs| {
-        let mut shown = shown.lock().expect("printing does not panic");
+        let mut shown = shown.lock();
         if *shown != size(best) {
             *shown = size(best);
             eprintln!("{runs:>5} runs: {shown}");

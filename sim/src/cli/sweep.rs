@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
 use std::ops::Range;
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::ensure;
 use metaq::env::Canary;
+use parking_lot::Mutex;
 use sim::campaign::{Campaign, Extent, Summary, seed_of};
 use sim::children::{ChildRun, INTERRUPTS};
 use sim::files;
@@ -127,7 +128,7 @@ impl Sweep {
         plan.canaries = self.canary.iter().copied().collect();
         eprintln!("\n{}", failure(&plan, &run.report, &format!("{} {}", run.scenario, run.seed)));
         let checker = run.checker().unwrap_or_default().to_owned();
-        let is_new = known.lock().is_ok_and(|mut known| known.insert(checker));
+        let is_new = known.lock().insert(checker);
         if is_new && plan.canaries.is_empty() {
             let path = files::plans().join(format!("{}-{}.json", run.scenario, run.seed));
             match files::write(&path, &plan.text()) {

@@ -16,7 +16,7 @@ use futures::future::BoxFuture;
 
 use super::drive::Drive;
 use super::pages::PAGE;
-use super::tree::{FileRef, lock};
+use super::tree::FileRef;
 use crate::agenda::Sleep;
 use crate::marks;
 use crate::trace::{DriveFault, What};
@@ -55,7 +55,7 @@ impl Drive {
     pub fn evict(&self, read_time: Duration, duration: Duration) {
         self.note_fault(DriveFault::ColdPageCache, read_time.as_micros() as u32);
         let mut state = self.lock();
-        state.tree.files().for_each(|file| lock(file).evict());
+        state.tree.files().for_each(|file| file.lock().evict());
         state.cache.read_time = read_time;
         state.cache.cold_until = state.cache.cold_until.max(self.agenda.now() + duration);
     }
@@ -77,7 +77,7 @@ impl Drive {
 
     /// How many of these bytes are in the page cache, up to the first that is not.
     pub(super) fn cached_len(&self, file: &FileRef, at: u64, len: usize) -> usize {
-        let first = self.is_cold().then(|| lock(file).cold.range(pages(at, len)).next().copied()).flatten();
+        let first = self.is_cold().then(|| file.lock().cold.range(pages(at, len)).next().copied()).flatten();
         first.map_or(len, |page| (page * PAGE).saturating_sub(at as usize))
     }
 
@@ -87,7 +87,7 @@ impl Drive {
         if was_cold {
             marks::mattered("cold_cache");
             crate::sometimes!("a page was read from the device");
-            let mut inode = lock(file);
+            let mut inode = file.lock();
             inode.warm(at, len);
             self.trace.note(self.node, What::DiskRead, &[inode.id, at, len as u64], "");
         }

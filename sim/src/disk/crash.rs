@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use super::drive::Drive;
 use super::pages::Pages;
-use super::tree::lock;
 use crate::random::Stream;
 use crate::trace::tap::{self, Observed};
 
@@ -130,7 +129,7 @@ impl Drive {
         if !self.trace.is_shown() {
             return crash(self);
         }
-        let content = |path: &PathBuf| self.lock().tree.file(path).ok().map(|file| lock(&file).cache.clone());
+        let content = |path: &PathBuf| self.lock().tree.file(path).ok().map(|file| file.lock().cache.clone());
         let before: Vec<(Option<Pages>, PathBuf)> =
             self.paths().into_iter().map(|path| (content(&path), path)).collect();
         crash(self);

@@ -2,16 +2,17 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures::future::{BoxFuture, FutureExt};
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+use parking_lot::Mutex;
 
 use super::cache::LARGE_FILE;
 use super::drive::Drive;
 use super::faults::Call;
 use super::pages::PAGE;
-use super::tree::{Entry, FileRef, lock};
+use super::tree::{Entry, FileRef};
 use crate::trace::What;
 use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId, World};
@@ -58,13 +59,13 @@ impl Disk for SimDisk {
             OpenMode::CreateNew if !missing => return Err(io::ErrorKind::AlreadyExists.into()),
             OpenMode::CreateNew | OpenMode::CreateOrOpen | OpenMode::Truncate if missing => {
                 let inode = state.tree.create(path, now)?;
-                let id = lock(&inode).id;
+                let id = inode.lock().id;
                 self.drive.trace.note(self.drive.node, What::DiskCreate, &[id], &path.display().to_string());
                 inode
             }
             OpenMode::Truncate => {
                 let inode = found?;
-                lock(&inode).set_len(0);
+                inode.lock().set_len(0);
                 inode
             }
             OpenMode::CreateNew | OpenMode::CreateOrOpen => found?,
@@ -73,7 +74,7 @@ impl Disk for SimDisk {
         let drive = self.drive.clone();
         let life = self.life.clone();
         let (id, reported_errors) = {
-            let inode = lock(&inode);
+            let inode = inode.lock();
             // A new handle also gets a write-back error that has not been reported to any handle yet.
             (inode.id, if inode.is_error_reported { inode.errors } else { inode.errors - 1 })
         };
@@ -111,7 +112,7 @@ impl Disk for SimDisk {
             Entry::Directory(_) => Ok(Metadata { len: 0, modified: self.drive.now(), is_dir: true }),
             Entry::File(_) => {
                 let file = state.tree.file(path)?;
-                let inode = lock(&file);
+                let inode = file.lock();
                 Ok(Metadata { len: inode.cache.len(), modified: inode.modified, is_dir: false })
             }
         }
@@ -221,7 +222,7 @@ impl SimFile {
 impl File for SimFile {
     fn len(&self) -> io::Result<u64> {
         self.life.check()?;
-        Ok(lock(&self.inode).cache.len())
+        Ok(self.inode.lock().cache.len())
     }
 
     fn read_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
@@ -229,7 +230,7 @@ impl File for SimFile {
         self.drive.check_call(Call::Read)?;
         self.drive.check_sectors(self.id, at, into.len())?;
         self.drive.read(&self.inode, at, into.len());
-        Ok(lock(&self.inode).cache.read(at, into))
+        Ok(self.inode.lock().cache.read(at, into))
     }
 
     fn read_cached_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
@@ -245,21 +246,21 @@ impl File for SimFile {
 
     fn forget_cached(&self, at: u64, len: u64) -> io::Result<()> {
         self.life.check()?;
-        lock(&self.inode).forget_lost(at, len as usize);
+        self.inode.lock().forget_lost(at, len as usize);
         Ok(())
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         self.check_write()?;
-        let missing = lock(&self.inode).cache.missing(at, bytes.len());
+        let missing = self.inode.lock().cache.missing(at, bytes.len());
         self.drive.check_space(missing)?;
         if let Err(error) = self.drive.check_call(Call::Write) {
             // A failed call may have written a part.
-            lock(&self.inode).write(at, &bytes[..bytes.len() / 2]);
+            self.inode.lock().write(at, &bytes[..bytes.len() / 2]);
             return Err(error);
         }
         self.drive.heal_sectors(self.id, at, bytes.len());
-        let mut inode = lock(&self.inode);
+        let mut inode = self.inode.lock();
         inode.write(at, bytes);
         inode.modified = self.drive.now();
         tap::payload(bytes, inode.mark());
@@ -270,7 +271,7 @@ impl File for SimFile {
     fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
         self.check_write()?;
         let mut bytes = vec![0; len as usize];
-        let read = lock(&self.inode).cache.read(at, &mut bytes);
+        let read = self.inode.lock().cache.read(at, &mut bytes);
         assert_eq!(read, bytes.len(), "zeros would make the file longer");
         assert!(bytes == vec![0; read], "zeros would be written over what is there");
         self.drive.check_call(Call::Write)
@@ -278,7 +279,7 @@ impl File for SimFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.check_write()?;
-        let mut inode = lock(&self.inode);
+        let mut inode = self.inode.lock();
         inode.set_len(len);
         inode.modified = self.drive.now();
         self.drive.trace.note(self.drive.node, What::DiskLength, &[inode.id, len], "");
@@ -295,9 +296,9 @@ impl File for SimFile {
             allowed?;
             drive.agenda.sleep(time).await;
             life.check()?;
-            let used = lock(&inode).cache.used();
+            let used = inode.lock().cache.used();
             drive.check_space(len.div_ceil(PAGE as u64).saturating_sub(used))?;
-            let mut inode = lock(&inode);
+            let mut inode = inode.lock();
             inode.set_len(len);
             inode.cache.fill_holes();
             drive.trace.note(drive.node, What::DiskAllocate, &[inode.id, len], "");
@@ -307,7 +308,7 @@ impl File for SimFile {
 
     fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
         let (mark, dirty) = {
-            let inode = lock(&self.inode);
+            let inode = self.inode.lock();
             (inode.mark(), inode.dirty_bytes())
         };
         let drive = self.drive.clone();
@@ -319,14 +320,14 @@ impl File for SimFile {
             life.check()?;
             drive.agenda.sleep(time).await;
             life.check()?;
-            let mut reported_errors = reported_errors.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reported_errors = reported_errors.lock();
             drive.finish_sync(&inode, mark, &mut reported_errors)
         })
     }
 
     fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {
         self.life.check()?;
-        if len > lock(&self.inode).cache.len() {
+        if len > self.inode.lock().cache.len() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "a mapping beyond the end of the file"));
         }
         let drive = self.drive.clone();
@@ -362,7 +363,7 @@ impl Mapping for SimMapping {
     fn read(&self, at: usize, into: &mut [u8]) {
         self.check(at, into.len());
         self.drive.read(&self.inode, at as u64, into.len());
-        let read = lock(&self.inode).cache.read(at as u64, into);
+        let read = self.inode.lock().cache.read(at as u64, into);
         assert!(read == into.len() || !self.life.is_alive(), "bus error: a mapped page behind the end of its file");
     }
 
@@ -378,9 +379,9 @@ impl Mapping for SimMapping {
         if !self.life.is_alive() {
             return;
         }
-        let missing = lock(&self.inode).cache.missing(at as u64, bytes.len());
+        let missing = self.inode.lock().cache.missing(at as u64, bytes.len());
         assert!(self.drive.check_space(missing).is_ok(), "bus error: no space for a mapped page");
-        let mut inode = lock(&self.inode);
+        let mut inode = self.inode.lock();
         assert!(at as u64 + bytes.len() as u64 <= inode.cache.len(), "bus error: a page behind the end of its file");
         inode.write(at as u64, bytes);
         inode.modified = self.drive.now();
@@ -401,7 +402,7 @@ impl Mapping for SimMapping {
         self.check(at, len);
         let drive = self.drive.clone();
         let inode = self.inode.clone();
-        let id = lock(&self.inode).id;
+        let id = self.inode.lock().id;
         let readable = drive.check_sectors(id, at as u64, len);
         let loading = self.drive.clone().offload(Box::pin(async move { drive.read(&inode, at as u64, len) }));
         Box::pin(loading.map(|()| readable))

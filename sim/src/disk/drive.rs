@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use metaq::env::{Clock, Millis};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::cache::Cache;
 use super::crash::{Choose, Style};
 use super::faults::{DiskFaults, FailedPages, eio};
 use super::observer::Observer;
 use super::pages::PAGE;
-use super::tree::{FileRef, Tree, lock};
+use super::tree::{FileRef, Tree};
 use crate::agenda::Agenda;
 use crate::random::Stream;
 use crate::trace::{Trace, What};
@@ -134,7 +135,7 @@ impl Drive {
     pub fn flip_bit(&self, path: &Path, at: u64, bit: u8) -> io::Result<()> {
         self.trace.note(self.node, What::DiskRots, &[at, u64::from(bit)], &path.display().to_string());
         let file = self.lock().tree.file(path)?;
-        lock(&file).flip_bit(at, bit);
+        file.lock().flip_bit(at, bit);
         self.lock().tree.is_corrupt = true;
         Ok(())
     }
@@ -190,7 +191,7 @@ impl Drive {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(super) fn now(&self) -> Millis {
@@ -219,7 +220,7 @@ impl Drive {
     pub(super) fn finish_sync(&self, file: &FileRef, mark: u64, reported_errors: &mut u64) -> io::Result<()> {
         let mut state = self.lock();
         let State { faults, crashes, tree, .. } = &mut *state;
-        let mut inode = lock(file);
+        let mut inode = file.lock();
         if inode.errors > *reported_errors {
             *reported_errors = inode.errors;
             inode.is_error_reported = true;

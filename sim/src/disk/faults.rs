@@ -15,7 +15,7 @@ use super::drive::Drive;
 use super::inode::Landing;
 use super::observer::Present;
 use super::pages::SECTOR;
-use super::tree::{Tree, lock};
+use super::tree::Tree;
 use crate::marks;
 use crate::trace::{DriveFault, What};
 
@@ -151,7 +151,7 @@ impl Drive {
         let state = &mut *state;
         let mut count = 0;
         for file in state.tree.files() {
-            let mut inode = lock(file);
+            let mut inode = file.lock();
             if inode.dirty_bytes() > 0 {
                 let mark = inode.mark();
                 inode.fail(mark, &mut state.crashes);
@@ -251,7 +251,7 @@ impl Drive {
         let paths = self.paths();
         let state = self.lock();
         let named: BTreeSet<u64> =
-            paths.iter().flat_map(|path| state.tree.file(path)).map(|file| lock(&file).id).collect();
+            paths.iter().flat_map(|path| state.tree.file(path)).map(|file| file.lock().id).collect();
         state.faults.open.keys().filter(|id| !named.contains(id)).count()
     }
 
@@ -276,7 +276,7 @@ impl Drive {
     pub fn fail_sector(&self, path: &Path, at: u64) -> io::Result<()> {
         let mut state = self.lock();
         let file = state.tree.file(path)?;
-        let id = lock(&file).id;
+        let id = file.lock().id;
         state.tree.is_corrupt = true;
         state.faults.bad_sectors.insert((id, at / SECTOR as u64));
         self.trace.note(self.node, What::DiskSectorBad, &[id, at], &path.display().to_string());
@@ -298,7 +298,7 @@ impl Drive {
         self.trace.note(self.node, What::DiskLostHalfAFile, &[], &path.display().to_string());
         let mut state = self.lock();
         let file = state.tree.file(path)?;
-        let mut inode = lock(&file);
+        let mut inode = file.lock();
         let half = inode.cache.len() / 2 / SECTOR as u64 * SECTOR as u64;
         inode.set_len(half);
         drop(inode);
@@ -354,7 +354,7 @@ impl Drive {
         let open = std::mem::take(&mut state.faults.open);
         state.faults = DiskFaults { open, ..DiskFaults::default() };
         // Discard unreported write-back errors, which would otherwise fail the file's next fsync.
-        state.tree.files().for_each(|file| lock(file).is_error_reported = true);
+        state.tree.files().for_each(|file| file.lock().is_error_reported = true);
         state.stalled_until = Duration::ZERO;
     }
 
@@ -366,7 +366,7 @@ impl Drive {
     /// Length of a file in bytes.
     pub fn len_of(&self, path: &Path) -> io::Result<u64> {
         let file = self.lock().tree.file(path)?;
-        let len = lock(&file).cache.len();
+        let len = file.lock().cache.len();
         Ok(len)
     }
 

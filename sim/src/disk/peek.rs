@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use super::drive::{Drive, DriveSettings};
-use super::tree::lock;
 
 impl Drive {
     /// The names in a directory as a process sees them, in order; none if it does not exist.
@@ -14,7 +13,7 @@ impl Drive {
     /// Up to `len` bytes of a file from `at` on, as the page cache has them; `None` if there is no such file.
     pub(crate) fn peek_cached(&self, path: &Path, at: u64, len: usize) -> Option<Vec<u8>> {
         let file = self.lock().tree.file(path).ok()?;
-        let bytes = lock(&file).cache.slice(at, len);
+        let bytes = file.lock().cache.slice(at, len);
         Some(bytes)
     }
 
@@ -22,7 +21,7 @@ impl Drive {
     /// directory entries.
     pub(crate) fn peek_durable(&self, path: &Path, at: u64, len: usize) -> Option<Vec<u8>> {
         let file = self.lock().tree.durable_file(path)?;
-        let bytes = lock(&file).durable.slice(at, len);
+        let bytes = file.lock().durable.slice(at, len);
         Some(bytes)
     }
 
@@ -33,7 +32,7 @@ impl Drive {
 
     /// True if the file has writes that no fsync has covered.
     pub(crate) fn is_dirty(&self, path: &Path) -> bool {
-        self.lock().tree.file(path).is_ok_and(|file| lock(&file).dirty_bytes() > 0)
+        self.lock().tree.file(path).is_ok_and(|file| file.lock().dirty_bytes() > 0)
     }
 
     /// From now on an fsync takes less than a millisecond unless a fault delays it, so a scenario can check tight deadlines.

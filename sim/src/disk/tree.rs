@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use metaq::env::Millis;
+use parking_lot::Mutex;
 
 use super::crash::{Choose, Style};
 use super::inode::Inode;
@@ -141,7 +142,7 @@ impl Tree {
             (*id, Directory { names: names.clone(), durable: names.clone(), ..Directory::default() })
         };
         let file = |(id, file): (&u64, &FileRef)| {
-            let file = lock(file);
+            let file = file.lock();
             let mut copy = Inode::new(*id, file.modified);
             copy.cache = file.cache.clone();
             copy.durable = file.cache.clone();
@@ -279,7 +280,7 @@ impl Tree {
             directory.settle(u64::MAX);
         }
         for file in self.files.values() {
-            lock(file).settle(u64::MAX);
+            file.lock().settle(u64::MAX);
         }
     }
 
@@ -290,7 +291,7 @@ impl Tree {
         }
         self.forget_unreachable();
         for file in self.files.values() {
-            lock(file).power_cut(style(), choose);
+            file.lock().power_cut(style(), choose);
         }
     }
 
@@ -298,7 +299,7 @@ impl Tree {
     /// files.
     pub(super) fn used_pages(&mut self) -> u64 {
         self.forget_unreachable();
-        self.files.values().map(|file| lock(file).cache.used()).sum()
+        self.files.values().map(|file| file.lock().cache.used()).sum()
     }
 
     fn forget_unreachable(&mut self) {
@@ -351,9 +352,4 @@ impl Tree {
         self.next += 1;
         self.next - 1
     }
-}
-
-/// Locks a file's mutex, even if a panic has poisoned it.
-pub(super) fn lock(file: &Mutex<Inode>) -> std::sync::MutexGuard<'_, Inode> {
-    file.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

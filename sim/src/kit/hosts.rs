@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -14,6 +14,7 @@ use metaq::config::broker::BrokerSettings;
 use metaq::env::Env;
 use metaq::server::BrokerHandle;
 use metaq::server::HealthProbe;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::checkers::Violation;
 use crate::cluster::STOP_LIMIT;
@@ -64,11 +65,11 @@ impl Hosts {
     }
 
     pub fn wanted(&self) -> MutexGuard<'_, [DesiredState; GROUPS]> {
-        self.wanted.lock().expect("no holder panics")
+        self.wanted.lock()
     }
 
     pub fn probe(&self, node: NodeId, group: usize) -> Option<HealthProbe> {
-        self.probes.lock().expect("no holder panics").get(&(node, group)).cloned()
+        self.probes.lock().get(&(node, group)).cloned()
     }
 
     pub fn nameservers(&self) -> String {
@@ -137,7 +138,7 @@ impl Hosts {
             let generation = self.until(&env, group, runs).await.generation;
             let address = self.address(node, group);
             let member = BrokerHandle::start(&env, self.settings(node, group, generation)?, address, None).await?;
-            self.probes.lock().expect("no holder panics").insert((node, group), member.health_probe());
+            self.probes.lock().insert((node, group), member.health_probe());
             let is_over = move |wanted: DesiredState| !runs(wanted) || wanted.generation != generation;
             let failure = match select(self.until(&env, group, is_over).boxed(), member.failed().boxed()).await {
                 Either::Left(_) => None,

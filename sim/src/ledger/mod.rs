@@ -16,7 +16,7 @@ mod vouched;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::config::broker::BrokerConfig;
@@ -25,6 +25,7 @@ use metaq::proto::message::properties;
 use metaq::proto::message::record::{BLANK_SIZE, BodyCrc, MAGIC_AT, MAGIC_BLANK, Parsed, RecordView, parse};
 use metaq::proto::message::seal;
 use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+use parking_lot::{Mutex, MutexGuard};
 
 pub(crate) use activity::Activity;
 pub(crate) use owed::OWED;
@@ -287,7 +288,7 @@ struct Shared(Mutex<Ledger>);
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, Ledger> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -2,12 +2,13 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
 use futures::TryFutureExt;
 use futures::future::BoxFuture;
 use metaq::config::broker::BrokerConfig;
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+use parking_lot::MutexGuard;
 
 use super::{Ledger, Process, Record, closed};
 use crate::clock::Oscillator;

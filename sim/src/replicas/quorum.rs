@@ -5,8 +5,10 @@
 //! losing the master. Under SYNC_FLUSH, a copy must be fsynced.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::log_index::{LogIndex, Stored, segments};
 use crate::checkers::Violation;
@@ -50,7 +52,7 @@ impl QuorumWatch {
         let watch = shared.clone();
         let watched = world.clone();
         world.history().watch(move |event| {
-            if let Err(violation) = watch.lock().unwrap_or_else(PoisonError::into_inner).see(&watched, event) {
+            if let Err(violation) = watch.lock().see(&watched, event) {
                 watched.violated(violation);
             }
         });

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::ensure;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::{List, Reach, Run, SEEDS_FOR_A_MARK, Tier};
@@ -57,10 +57,10 @@ pub fn measure(binary: &Path, hunts: &[Hunt], jobs: usize) -> anyhow::Result<Vec
             Some((scenario, listed)) => measure_scenario(binary, scenario, *listed, hunts),
             None => measure_plan(binary, &plans[index - scenarios.len()]).map(|plan| vec![plan]),
         };
-        results.lock().unwrap_or_else(PoisonError::into_inner).push(result);
+        results.lock().push(result);
         true
     });
-    let results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let results = results.into_inner();
     let failures = Vec::from_iter(results.iter().filter_map(|result| Some(format!("{:#}", result.as_ref().err()?))));
     ensure!(failures.is_empty(), "{}", failures.join("\n"));
     let mut all = Vec::from_iter(results.into_iter().flatten().flatten());

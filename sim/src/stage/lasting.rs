@@ -1,11 +1,11 @@
 //! Checks liveness during a plan's lasting faults, which strike after the temporary faults have healed and then stay in
 //! force. The workloads have to finish and pass their checkers before the lasting faults end.
 
-use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::actors::failover::Phase as MemberPhase;
 use metaq::proto::remoting::{Command, request, response};
+use parking_lot::MutexGuard;
 
 use super::Stage;
 use crate::checkers::Violation;
@@ -57,7 +57,7 @@ fn empties_disk(fault: &Fault) -> bool {
 
 impl Stage {
     pub fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     pub fn phase(&self) -> Phase {

@@ -6,8 +6,10 @@ mod fixed;
 pub(crate) mod kept;
 pub(crate) mod lasting;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use self::failover::LOOK_EVERY;
 use crate::bounds::Bounds;
@@ -140,7 +142,7 @@ impl Stage {
     }
 
     pub(crate) fn roles(&self) -> MutexGuard<'_, Cluster> {
-        self.roles.lock().unwrap_or_else(PoisonError::into_inner)
+        self.roles.lock()
     }
 
     /// The addresses of the NameServers.

@@ -3,10 +3,11 @@
 pub(crate) mod tap;
 mod what;
 
-use std::sync::{Mutex, OnceLock};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use madsim::time::TimeHandle;
+use parking_lot::Mutex;
 use smallvec::SmallVec;
 
 use self::tap::Observed;
@@ -131,14 +132,14 @@ impl Trace {
 
     /// Registers the name of the next node, for readable trace lines.
     pub fn name_node(&self, name: &str) {
-        self.inner.lock().expect("trace").recording.names.push(name.to_owned());
+        self.inner.lock().recording.names.push(name.to_owned());
         tap::send(|| Observed::Machine(name.to_owned()));
     }
 
     /// Records an event on `node`, with its kind and its numeric and text arguments.
     pub fn note(&self, node: NodeId, what: What, numbers: &[u64], words: &str) {
         let now = self.time.elapsed();
-        let mut inner = self.inner.lock().expect("trace");
+        let mut inner = self.inner.lock();
         inner.events += 1;
         inner.hash.number(now.as_nanos() as u64);
         inner.hash.number(u64::from(node.0));
@@ -166,17 +167,17 @@ impl Trace {
 
     /// Maps the events so far with `pick`, and returns the results that are `Some`.
     pub fn collect<T>(&self, pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
-        self.inner.lock().expect("trace").recording.events.iter().filter_map(pick).collect()
+        self.inner.lock().recording.events.iter().filter_map(pick).collect()
     }
 
     /// Takes all events and machine names so far, and leaves an empty recording.
     pub fn take_recording(&self) -> Recording {
-        std::mem::take(&mut self.inner.lock().expect("trace").recording)
+        std::mem::take(&mut self.inner.lock().recording)
     }
 
     /// Hash and number of the events so far.
     pub fn digest(&self) -> (u64, u64) {
-        let inner = self.inner.lock().expect("trace");
+        let inner = self.inner.lock();
         (inner.hash.0, inner.events)
     }
 }

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::env::{BuggifySite, Canary, Faults, Point, Threshold};
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 use super::{NodeId, current_machine};
@@ -79,7 +79,7 @@ impl SimFaults {
     }
 
     fn points(&self) -> MutexGuard<'_, Points> {
-        self.points.lock().unwrap_or_else(PoisonError::into_inner)
+        self.points.lock()
     }
 }
 
@@ -132,7 +132,7 @@ impl Faults for SimFaults {
         if !self.quirks {
             return false;
         }
-        let mut sites = self.sites.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sites = self.sites.lock();
         let stream = sites.entry(site).or_insert_with(|| {
             let mut stream = Stream::new(self.seed, &format!("{site:?}"));
             stream.chance(ACTIVE_PER_MILLE).then_some(stream)

@@ -1,7 +1,8 @@
 //! Tracks the faults that currently cut or clog each network link.
 
 use std::collections::BTreeMap;
-use std::sync::{MutexGuard, PoisonError};
+
+use parking_lot::MutexGuard;
 
 use super::{NodeId, World};
 use crate::net::LinkState;
@@ -35,13 +36,13 @@ impl World {
 
     /// Records that a fault has broken the connections between two nodes. See [`World::breaks`].
     pub fn connections_broken(&self, a: NodeId, b: NodeId) {
-        *self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).entry((a.min(b), a.max(b))).or_default() += 1;
+        *self.0.breaks.lock().entry((a.min(b), a.max(b))).or_default() += 1;
     }
 
     /// How often faults have broken the connections between two nodes, or blocked their open link. A checker that polls
     /// can detect short outages by this count.
     pub fn breaks(&self, a: NodeId, b: NodeId) -> u64 {
-        self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
+        self.0.breaks.lock().get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
     }
 
     /// Opens every link, and heals all other network faults.
@@ -62,7 +63,7 @@ impl World {
     }
 
     fn disturbed(&self) -> MutexGuard<'_, Disturbed> {
-        self.0.disturbed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.disturbed.lock()
     }
 
     /// True while packets pass between two nodes, both ways.

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::io;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -21,6 +21,7 @@ use futures::channel::oneshot;
 use madsim::runtime::Handle;
 use metaq::env::{Canary, Env};
 use metaq::server::PopProbe;
+use parking_lot::{Mutex, MutexGuard};
 
 pub(crate) use current::current_machine;
 pub(crate) use inside::{PAUSED, REFUSED};
@@ -376,7 +377,7 @@ impl World {
 
     /// Calls `f` with the [`Atlas`], which tracks the machines that have a good copy of each broker's data.
     pub fn with_atlas<T>(&self, f: impl FnOnce(&mut Atlas) -> T) -> T {
-        f(&mut self.0.atlas.lock().unwrap_or_else(PoisonError::into_inner))
+        f(&mut self.0.atlas.lock())
     }
 
     /// Allocates a unique message number.
@@ -386,12 +387,12 @@ impl World {
 
     /// Records that the workload begins now. The times in plans are relative to this moment.
     pub fn begun(&self) {
-        *self.0.begun.lock().unwrap_or_else(PoisonError::into_inner) = self.now();
+        *self.0.begun.lock() = self.now();
     }
 
     /// When the workload began.
     pub fn began(&self) -> Duration {
-        *self.0.begun.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.begun.lock()
     }
 
     /// Spawns a task on the caller's machine. From a scenario's own code that is the world itself, which no fault
@@ -444,6 +445,6 @@ impl World {
     }
 
     fn nodes(&self) -> MutexGuard<'_, BTreeMap<NodeId, Node>> {
-        self.0.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.nodes.lock()
     }
 }

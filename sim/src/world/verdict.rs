@@ -1,8 +1,9 @@
 //! Records the first violation of a run.
 
 use std::future::poll_fn;
-use std::sync::{MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
+
+use parking_lot::MutexGuard;
 
 use super::{NodeId, World};
 use crate::checkers::Violation;
@@ -58,6 +59,6 @@ impl World {
     }
 
     fn violations(&self) -> MutexGuard<'_, Violations> {
-        self.0.violations.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.violations.lock()
     }
 }

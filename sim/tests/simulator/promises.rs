@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Mutex;
 
 use metaq::env::Canary;
+use parking_lot::Mutex;
 use sim::canaries;
 use sim::children::{ChildRun, child, child_of_plan, in_parallel};
 use sim::files;
@@ -26,10 +26,10 @@ fn runs(scenario: &str, seeds: &Range<u64>) -> Vec<ChildRun> {
     let runs = Mutex::new(Vec::new());
     in_parallel(JOBS, (seeds.end - seeds.start) as usize, &|index| {
         let run = child(binary(), scenario, seeds.start + index as u64, &BTreeSet::new());
-        runs.lock().expect("no report panics").push(run);
+        runs.lock().push(run);
         true
     });
-    let mut runs = runs.into_inner().expect("no report panics");
+    let mut runs = runs.into_inner();
     runs.sort_by_key(|run| run.seed);
     runs
 }

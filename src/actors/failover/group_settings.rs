@@ -2,12 +2,11 @@
 //! keeps them in `config/groupSettings.json`, and at a start they override its own.
 
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 
 use anyhow::{Context, Result};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::actors::locking::lock;
 use crate::actors::saved::Saved;
 use crate::config::broker::InEffect;
 use crate::config::promises::Values;
@@ -80,7 +79,7 @@ impl GroupSettings {
     }
 
     pub(crate) fn values(&self) -> Values {
-        lock(&self.values).clone()
+        self.values.lock().clone()
     }
 
     /// Applies `change` and saves the values if they differ. After an error they are unchanged.
@@ -91,7 +90,7 @@ impl GroupSettings {
         if changed.settings != self.values() {
             let (mut file, _) = Saved::open::<Content>(&self.env, &self.root)?;
             file.save(&changed).await.map_err(anyhow::Error::msg)?;
-            *lock(&self.values) = changed.settings;
+            *self.values.lock() = changed.settings;
         }
         Ok(())
     }

@@ -2,16 +2,16 @@
 
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::actors::by_name;
-use crate::actors::locking::lock;
 use crate::env::{Canary, Env, Millis, Published, Retry, SKEW_MS_MAX, spawn};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, RELAY};
@@ -95,7 +95,7 @@ impl Links {
             is_urgent
         });
         if is_first {
-            *lock(&self.leader_reached) = self.env.clock.monotonic_ms();
+            *self.leader_reached.lock() = self.env.clock.monotonic_ms();
             self.all().into_iter().for_each(|link| self.start(link));
         }
     }
@@ -106,7 +106,7 @@ impl Links {
     }
 
     fn all(&self) -> Vec<Arc<Link>> {
-        lock(&self.links).clone()
+        self.links.lock().clone()
     }
 
     fn start(self: &Arc<Self>, link: Arc<Link>) {
@@ -118,7 +118,7 @@ impl Links {
     /// the leader.
     fn learn(self: &Arc<Self>, addresses: &[String]) {
         for address in addresses {
-            let mut links = lock(&self.links);
+            let mut links = self.links.lock();
             if links.len() < LINKS_MAX && links.iter().all(|link| link.address != *address) {
                 let link = Link::new(address.clone());
                 links.push(Arc::clone(&link));
@@ -129,18 +129,18 @@ impl Links {
 
     /// Whether the leader has missed a heartbeat, so that the other controllers should pass requests on to it.
     fn wants_relay(&self) -> bool {
-        let silence = Duration::from_millis(self.env.clock.monotonic_ms().since(*lock(&self.leader_reached)));
+        let silence = Duration::from_millis(self.env.clock.monotonic_ms().since(*self.leader_reached.lock()));
         silence >= 2 * self.interval && !self.env.canary(Canary::OnlyLeaderAsked)
     }
 
     /// When the leader last responded, directly or through another controller.
     pub(crate) fn leader_heard(&self) -> Option<Millis> {
-        *lock(&self.leader_heard)
+        *self.leader_heard.lock()
     }
 
     /// The controllers that do not respond, each with the reason.
     pub(crate) fn troubles(&self) -> Vec<String> {
-        let trouble = |link: &Arc<Link>| Some(format!("{} ({})", link.address, lock(&link.trouble).as_ref()?));
+        let trouble = |link: &Arc<Link>| Some(format!("{} ({})", link.address, link.trouble.lock().as_ref()?));
         self.all().iter().filter_map(trouble).collect()
     }
 
@@ -150,13 +150,13 @@ impl Links {
             let trouble = match by_name::connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT, || {}).await {
                 Ok((connection, peer)) => {
                     retry.reset();
-                    *lock(&link.connection) = Some(connection.clone());
+                    *link.connection.lock() = Some(connection.clone());
                     self.beat_over(link, peer, &OwnedConnection(connection)).await
                 }
                 Err(error) => error.to_string(),
             };
-            *lock(&link.connection) = None;
-            *lock(&link.trouble) = Some(trouble);
+            *link.connection.lock() = None;
+            *link.trouble.lock() = Some(trouble);
             retry.pause().await;
         }
     }
@@ -177,7 +177,7 @@ impl Links {
                 Either::Left((Err(trouble), _)) => return trouble,
                 Either::Right(_) => continue,
             };
-            if lock(&link.trouble).take().is_some() {
+            if link.trouble.lock().take().is_some() {
                 self.view.send_modify(|view| view.returns += 1);
             }
             if let Some(time) = answer.time.take() {
@@ -191,10 +191,10 @@ impl Links {
             self.learn(&answer.controllers);
             if answer.leads {
                 if !answer.is_relayed {
-                    *lock(&self.leader_reached) = self.env.clock.monotonic_ms();
+                    *self.leader_reached.lock() = self.env.clock.monotonic_ms();
                 }
-                lock(&self.leader).clone_from(&link.address);
-                *lock(&self.leader_heard) = Some(self.env.clock.monotonic_ms());
+                self.leader.lock().clone_from(&link.address);
+                *self.leader_heard.lock() = Some(self.env.clock.monotonic_ms());
                 let response = Some((heartbeat.start, answer));
                 self.view.send_if_modified(|view| std::mem::replace(&mut view.leader, response.clone()) != response);
             }
@@ -224,12 +224,12 @@ impl Links {
     /// Sends `request` to the last known leader, and soon to the other controllers too: a duplicate does no harm. The
     /// group in the response updates the view, as one from a heartbeat does.
     pub(crate) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
-        let leader = &lock(&self.leader).clone();
+        let leader = &self.leader.lock().clone();
         let ask = |link: Arc<Link>| async move {
             if link.address != *leader {
                 self.env.clock.sleep(ASK_OTHERS_AFTER).await;
             }
-            let connection = lock(&link.connection).clone();
+            let connection = link.connection.lock().clone();
             let outcome = match connection {
                 Some(connection) => self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await,
                 None => Err("the controllers have no leader".to_owned()),

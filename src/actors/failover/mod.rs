@@ -10,9 +10,10 @@ mod links;
 
 use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 #[cfg(feature = "operations")]
@@ -20,7 +21,6 @@ pub(crate) use self::announcement::Announcement;
 pub(crate) use self::group_settings::GroupSettings;
 use self::links::Links;
 use crate::actors::ha::StandbyCopy;
-use crate::actors::locking::lock;
 use crate::broker::admin::losses::Losses;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis, Published, Subscriber};
@@ -165,7 +165,7 @@ impl Failover {
 
     /// Whether this broker can store messages, as measured within the last second.
     pub(crate) fn fitness(&self) -> Fitness {
-        lock(&self.succession).fitness()
+        self.succession.lock().fitness()
     }
 
     /// Whether this broker can neither serve clients nor reach a master. See [`Standing::is_cut_off`].

@@ -1,6 +1,6 @@
 //! Helps a slave get past a corrupt record in its master's log.
 
-use std::sync::{Mutex, PoisonError};
+use parking_lot::Mutex;
 
 use crate::env::Millis;
 use crate::proto::PhysicalOffset;
@@ -20,7 +20,7 @@ impl MasterCorruption {
     pub(super) fn lasts(&self, at: PhysicalOffset, bytes: &[u8], now: Millis) -> bool {
         // Other bytes at the same position restart the wait: the network or another master may be the cause.
         let seen = (at, crc32fast::hash(&bytes[..bytes.len().min(BODY_CRC_AT)]));
-        let mut corruption = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut corruption = self.0.lock();
         match *corruption {
             Some((known, since)) if known == seen => now.since(since) >= REPAIR_WAIT_MS,
             _ => {

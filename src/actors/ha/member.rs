@@ -1,12 +1,12 @@
 //! The part of [`HaState`] that exists only with automatic failover. The `Replica` and the `FailoverAgent` share it.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::{HaState, StandbyCopy};
-use crate::actors::locking::lock;
 use crate::env::Millis;
 use crate::proto::PhysicalOffset;
 use crate::proto::ha::member::Hello;
@@ -76,24 +76,24 @@ impl HaState {
 
     /// Sets the parameters that the `Replica` uses at its next `Follow`.
     pub(crate) fn set_followed(&self, followed: Followed) {
-        self.member().inspect(|member| *lock(&member.followed) = Some(followed));
+        self.member().inspect(|member| *member.followed.lock() = Some(followed));
         self.set_tables_await_comparison(false);
     }
 
     pub(super) fn followed(&self) -> Option<Followed> {
-        *lock(&self.member()?.followed)
+        *self.member()?.followed.lock()
     }
 
     /// Records when the master last sent anything; `None` when the connection has ended.
     pub(super) fn set_heard_master(&self, heard: Option<Millis>) {
         let Some(member) = self.member() else { return };
-        if std::mem::replace(&mut *lock(&member.heard), heard).is_some() != heard.is_some() {
+        if std::mem::replace(&mut *member.heard.lock(), heard).is_some() != heard.is_some() {
             member.turned.notify_one();
         }
     }
 
     pub(crate) fn heard_master(&self) -> Option<Millis> {
-        *lock(&self.member()?.heard)
+        *self.member()?.heard.lock()
     }
 
     /// Completes when a connection to the master has begun or ended.
@@ -105,13 +105,13 @@ impl HaState {
     }
 
     pub(super) fn set_left_behind(&self, from: PhysicalOffset) {
-        self.member().inspect(|member| *lock(&member.left_behind) = Some(from));
+        self.member().inspect(|member| *member.left_behind.lock() = Some(from));
     }
 
     /// The position from which the master lacks records that are confirmed here. Truncating them needs the store to be
     /// reopened.
     pub(crate) fn left_behind(&self) -> Option<PhysicalOffset> {
-        *lock(&self.member()?.left_behind)
+        *self.member()?.left_behind.lock()
     }
 
     pub(super) fn set_has_fetched(&self) {
@@ -124,12 +124,12 @@ impl HaState {
     }
 
     pub(crate) fn set_settings_copy(&self, copy: SettingsCopy) {
-        self.member().inspect(|member| *lock(&member.settings_copy) = copy);
+        self.member().inspect(|member| *member.settings_copy.lock() = copy);
         self.signal().notify();
     }
 
     pub(crate) fn settings_copy(&self) -> SettingsCopy {
-        self.member().map(|member| *lock(&member.settings_copy)).unwrap_or_default()
+        self.member().map(|member| *member.settings_copy.lock()).unwrap_or_default()
     }
 
     pub(crate) fn set_tables_await_comparison(&self, awaits: bool) {

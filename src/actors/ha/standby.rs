@@ -1,9 +1,9 @@
 //! What makes a broker one of a standby's copies. Its `Replica`, its copying of tables and the standby share this.
 
 use std::ops::Range;
-use std::sync::Mutex;
 
-use crate::actors::locking::lock;
+use parking_lot::Mutex;
+
 use crate::env::{Canary, Millis};
 use crate::ha::standby::freshness::Freshness;
 use crate::ha::standby::held_offsets::HeldOffsets;
@@ -34,11 +34,11 @@ impl StandbyCopy {
         if !is_outrun || store.env.canary(Canary::StandbyDiscardsCopy) {
             return Ok(());
         }
-        *lock(&self.outrun_by) = Some(of_master.end.saturating_sub(of_master.start));
+        *self.outrun_by.lock() = Some(of_master.end.saturating_sub(of_master.start));
         Err("the master has deleted messages that this copy lacks".to_owned())
     }
 
     pub(crate) fn on_failure(&self, why: String, now: Millis) {
-        *lock(&self.failure) = Some((why, now));
+        *self.failure.lock() = Some((why, now));
     }
 }

@@ -1,8 +1,9 @@
 //! [`HaState`], the replication state of a master or a slave: its epochs, its quorum, and the status for operators.
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 
 use super::member::MemberState;
 use super::{HaOptions, LogSignal, Quorum, SlaveAuthentication};
@@ -164,28 +165,28 @@ impl HaState {
 
     /// Whether this broker follows a master.
     pub fn is_slave(&self) -> bool {
-        let role = lock(&self.0.role);
+        let role = self.0.role.lock();
         role.is_slave() && !role.is_fenced()
     }
 
     /// Makes [`HaState::is_slave`] reflect `role`, including its later changes.
     pub(crate) fn track(&self, role: Role) {
-        *lock(&self.0.role) = role;
+        *self.0.role.lock() = role;
     }
 
     /// Changes the transfer limits, also for slaves that are already connected.
     pub(crate) fn set_transfer(&self, options: HaOptions) {
-        *lock(self.0.transfer.get_or_init(|| Mutex::new(options))) = options;
+        *self.0.transfer.get_or_init(|| Mutex::new(options)).lock() = options;
     }
 
     /// The transfer limits last passed to [`HaState::set_transfer`], if any.
     pub(super) fn transfer(&self) -> Option<HaOptions> {
-        self.0.transfer.get().map(|options| *lock(options))
+        self.0.transfer.get().map(|options| *options.lock())
     }
 
     /// The epochs as they were last saved.
     pub fn epochs(&self) -> Arc<Epochs> {
-        Arc::clone(&lock(&self.0.epochs))
+        Arc::clone(&self.0.epochs.lock())
     }
 
     /// Begins and saves a new epoch at `end`, the end of the log. A master must not append before this returns.
@@ -212,7 +213,7 @@ impl HaState {
                 saved => break saved?,
             }
         }
-        *lock(&self.0.epochs) = Arc::new(file.epochs().clone());
+        *self.0.epochs.lock() = Arc::new(file.epochs().clone());
         Ok(())
     }
 
@@ -229,7 +230,7 @@ impl HaState {
         let mut epochs = file.epochs().clone();
         epochs.withdraw();
         file.save(epochs).await?;
-        *lock(&self.0.epochs) = Arc::new(file.epochs().clone());
+        *self.0.epochs.lock() = Arc::new(file.epochs().clone());
         Ok(())
     }
 
@@ -242,34 +243,34 @@ impl HaState {
         let mut epochs = file.epochs().clone();
         epochs.trim(self.0.store.min());
         file.save(epochs).await?;
-        *lock(&self.0.epochs) = Arc::new(file.epochs().clone());
+        *self.0.epochs.lock() = Arc::new(file.epochs().clone());
         Ok(())
     }
 
     /// Records a slave's master and the state of its replication.
     pub(super) fn set_following(&self, master: Option<String>, state: FollowState) {
-        let mut following = lock(&self.0.following);
+        let mut following = self.0.following.lock();
         following.0 = master;
         following.1 = state;
     }
 
     pub(crate) fn following(&self) -> FollowState {
-        lock(&self.0.following).1.clone()
+        self.0.following.lock().1.clone()
     }
 
     /// Records the confirmed position that the master has sent. The stored value never decreases.
     pub(super) fn set_master_confirmed(&self, confirmed: u64) {
-        let mut following = lock(&self.0.following);
+        let mut following = self.0.following.lock();
         following.2 = following.2.max(confirmed);
     }
 
     pub(crate) fn master_confirmed(&self) -> u64 {
-        lock(&self.0.following).2
+        self.0.following.lock().2
     }
 
     /// Takes a snapshot of the replication state.
     pub fn status(&self) -> HaStatus {
-        let (master, following, master_confirmed) = lock(&self.0.following).clone();
+        let (master, following, master_confirmed) = self.0.following.lock().clone();
         let store = &self.0.store;
         let quorum = &self.0.quorum;
         HaStatus {
@@ -312,8 +313,4 @@ impl LogView for HaState {
 
 fn fixed_role(slave: bool) -> Role {
     if slave { Role::slave(1) } else { Role::master() }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,15 +1,16 @@
 //! [`LogWriterHandle`], through which sessions and actors queue batches for the log writer.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::ActorRef;
 use tokio::sync::oneshot;
 
 use super::following::{Change, Replicate, Replicated};
 use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
 use super::timing::Timing;
-use super::{Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum, lock};
+use super::{Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum};
 use crate::broker::admin::statistics::Histogram;
 use crate::env::{Canaries, Env, Point, spawn_actor};
 use crate::ha::part_buffer::PartBuffer;
@@ -130,13 +131,13 @@ impl LogWriterHandle {
 
     /// Adds a batch to the pending queue. Only the first batch in the queue wakes the writer.
     fn enqueue(&self, batch: PendingBatch) {
-        let mut pending = lock(&self.pending);
+        let mut pending = self.pending.lock();
         pending.push(batch);
         let first = pending.len() == 1;
         drop(pending);
         if first && self.actor.cast(LogMessage::Write).is_err() {
             // The writer has stopped. Dropping the replies tells the callers.
-            lock(&self.pending).clear();
+            self.pending.lock().clear();
         }
     }
 

@@ -23,9 +23,10 @@ mod waiting;
 #[cfg(all(test, feature = "client"))]
 mod tests;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use crate::env::{BuggifySite, Canary, Env, Millis, spawn};
@@ -164,7 +165,7 @@ struct State {
 impl Drop for State {
     /// Drops the pending batches, which tells their callers that the writer has stopped.
     fn drop(&mut self) {
-        lock(&self.pending).clear();
+        self.pending.lock().clear();
     }
 }
 
@@ -259,7 +260,7 @@ impl State {
     /// Appends all batches in the pending queue.
     async fn write(&mut self, myself: &ActorRef<LogMessage>) {
         let mut writing = std::mem::take(&mut self.writing);
-        std::mem::swap(&mut writing, &mut *lock(&self.pending));
+        std::mem::swap(&mut writing, &mut *self.pending.lock());
         if let Some(refusal) = self.quorum.refusal() {
             writing.extract_if(.., |batch| batch.needs_slaves).for_each(|batch| batch.refuse(&refusal));
         }
@@ -297,7 +298,7 @@ impl State {
         if let Some(writer) = self.writer.as_mut().filter(|writer| is_lone && writer.wants_pages()) {
             // Let the session send its response first. Then use the idle time to prepare pages for the next appends.
             self.env.clock.yield_now().await;
-            if lock(&self.pending).is_empty() {
+            if self.pending.lock().is_empty() {
                 writer.make_pages_ahead();
             }
         }
@@ -414,7 +415,7 @@ impl State {
     /// After a `Close`: closes the store once no batch, fsync or background job is outstanding.
     async fn close_if_idle(&mut self) {
         let busy =
-            !lock(&self.pending).is_empty() || self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing);
+            !self.pending.lock().is_empty() || self.jobs > 0 || self.writer.as_ref().is_some_and(LogWriter::is_syncing);
         if busy || self.closing.is_none() {
             return;
         }
@@ -465,9 +466,4 @@ fn patch_as_written(batch: &mut AppendBatch, results: &[AppendResult], written: 
         let from = if lite::is_marked(record) { 0 } else { item.len - seal::SIZE };
         record[from..].copy_from_slice(&written[range][from..]);
     }
-}
-
-/// Locks the pending queue, even if the lock is poisoned.
-fn lock(pending: &Mutex<Vec<PendingBatch>>) -> MutexGuard<'_, Vec<PendingBatch>> {
-    pending.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,9 +1,10 @@
 //! The log writer's reply to an append, and the channels that carry it to a session or an actor.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::Context;
 
 use futures::task::AtomicWaker;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::store::{AppendBatch, AppendResult};
@@ -51,11 +52,11 @@ impl Inbox {
     /// means that the writer has stopped, and the batch may or may not be stored.
     pub fn take(&self, cx: &mut Context<'_>, out: &mut Vec<(Ticket, Option<Appended>)>) {
         self.session.register(cx.waker());
-        out.append(&mut self.arrived.lock().unwrap_or_else(PoisonError::into_inner));
+        out.append(&mut self.arrived.lock());
     }
 
     fn put(&self, ticket: Ticket, appended: Option<Appended>) {
-        self.arrived.lock().unwrap_or_else(PoisonError::into_inner).push((ticket, appended));
+        self.arrived.lock().push((ticket, appended));
         self.session.wake();
     }
 }

@@ -1,7 +1,7 @@
 //! The signals with which the log writer wakes the replication tasks and the indexer. They take no lock if no task
 //! waits.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use crate::sync::{AtomicBool, AtomicU64, Mutex, Ordering, fence};
@@ -24,7 +24,7 @@ impl LogSignal {
         // Pairs with the fence in `poll_changed`. Each side writes before it reads, so no wake-up is lost.
         fence(Ordering::SeqCst);
         if self.0.any.load(Ordering::Relaxed) && self.0.any.swap(false, Ordering::AcqRel) {
-            let waiting = std::mem::take(&mut *self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner));
+            let waiting = std::mem::take(&mut *self.0.waiting.lock());
             waiting.into_iter().for_each(Waker::wake);
         }
     }
@@ -34,7 +34,7 @@ impl LogSignal {
         if self.take_change(seen) {
             return Poll::Ready(());
         }
-        let mut waiting = self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.0.waiting.lock();
         if !waiting.iter().any(|waker| waker.will_wake(cx.waker())) {
             waiting.push(cx.waker().clone());
         }

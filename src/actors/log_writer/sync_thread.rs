@@ -3,9 +3,10 @@
 //! When an fsync ends, this thread starts the next one itself. The disk would otherwise idle until the writer's thread,
 //! which may be serving connections, had woken up and answered.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::ActorRef;
 use tokio::sync::mpsc;
 
@@ -36,7 +37,7 @@ impl SyncThread {
                 if env.buggify(BuggifySite::LateFlush) {
                     env.clock.sleep(Duration::from_millis(5)).await;
                 }
-                let Some(sync) = next.lock().unwrap_or_else(PoisonError::into_inner).take() else { continue };
+                let Some(sync) = next.lock().take() else { continue };
                 let timed = timing.time_sync(&env);
                 let done = sync.await;
                 drop(timed);
@@ -49,7 +50,7 @@ impl SyncThread {
 
     /// Runs `sync` as soon as the disk is free. It replaces an fsync that has not begun, since it covers more.
     pub(super) fn request(&self, sync: LogSync) {
-        let replaced = self.next.lock().unwrap_or_else(PoisonError::into_inner).replace(sync);
+        let replaced = self.next.lock().replace(sync);
         crate::sometimes!(replaced.is_some(), "an fsync took in a later write while it waited for the disk");
         // A full channel means that the thread has yet to look.
         let _ = self.wake.try_send(());

@@ -2,11 +2,12 @@
 //! The [`Shedding`] rules choose the connections.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
+
 use crate::actors::controller::ControllerHandle;
-use crate::actors::locking::lock;
 use crate::env::{Canary, ConnectionId, Env, spawn};
 use crate::nameserver::{Freshness, Shedding};
 use crate::net::ConnectionHandle;
@@ -38,19 +39,19 @@ impl Shedder {
     }
 
     pub(super) fn connected(&self, handle: &ConnectionHandle) {
-        lock(&self.connections).insert(handle.id(), handle.clone());
+        self.connections.lock().insert(handle.id(), handle.clone());
     }
 
     /// Records a request, and returns whether this NameServer's routes may be stale.
     pub(super) fn on_request(&self, connection: ConnectionId, is_local: bool, head: &Head<'_>) -> Freshness {
-        let mut rules = lock(&self.rules);
+        let mut rules = self.rules.lock();
         rules.on_request(connection, is_local, head, self.env.clock.monotonic_ms());
         rules.freshness()
     }
 
     pub(super) fn disconnected(&self, connection: ConnectionId) {
-        lock(&self.rules).on_closed(connection);
-        lock(&self.connections).remove(&connection);
+        self.rules.lock().on_closed(connection);
+        self.connections.lock().remove(&connection);
     }
 
     async fn scan(&self, controller: Option<&ControllerHandle>) {
@@ -59,7 +60,7 @@ impl Shedder {
             None => None,
         };
         let now = self.env.clock.monotonic_ms();
-        let mut rules = lock(&self.rules);
+        let mut rules = self.rules.lock();
         let was_fresh = rules.freshness() == Freshness::Fresh;
         if let Some(overview) = &overview {
             rules.on_overview(overview, now);
@@ -73,7 +74,7 @@ impl Shedder {
             _ => {}
         }
         let due = rules.on_tick(now);
-        let connections = lock(&self.connections);
+        let connections = self.connections.lock();
         due.iter().filter_map(|id| connections.get(id)).for_each(ConnectionHandle::close);
     }
 }

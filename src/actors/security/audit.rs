@@ -1,9 +1,11 @@
 //! Logs refusals and administrative changes, with user and address.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::refused::RefusedConsumers;
 use crate::access::{Denied, Need, Source, shown};
@@ -60,7 +62,7 @@ impl AuditLog {
     }
 
     pub(crate) fn consumers(&self) -> MutexGuard<'_, RefusedConsumers> {
-        self.consumers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.consumers.lock()
     }
 
     /// Logs that a request with the inner credentials queried a user, and was not given the user's secret.
@@ -108,7 +110,7 @@ impl AuditLog {
     }
 
     fn pass(&self, limit: &Mutex<Limit>, line: Line) -> Option<Pass> {
-        limit.lock().unwrap_or_else(PoisonError::into_inner).pass(line, self.clock.monotonic_ms())
+        limit.lock().pass(line, self.clock.monotonic_ms())
     }
 }
 
@@ -166,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_different_lines_is_counted() {
-        let mut limit = Limit::new(3).into_inner().unwrap();
+        let mut limit = Limit::new(3).into_inner();
         let line = |number: i32| ([10, 0, 0, 1].into(), None, number, String::new());
         let passed: Vec<i32> =
             [1, 1, 2, 3, 4, 5].into_iter().filter(|n| limit.pass(line(*n), Millis(5)).is_some()).collect();

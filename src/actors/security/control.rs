@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{AuditLog, Members, Security};
 use crate::access::{ChangeError, Mode, PlainAcl, Rules, TABLE_BYTES_MAX, Table, Usage, Withheld};
@@ -282,14 +283,14 @@ impl AccessControl {
     }
 
     pub(crate) fn upstream(&self) -> MutexGuard<'_, Upstream> {
-        self.upstream.lock().unwrap_or_else(PoisonError::into_inner)
+        self.upstream.lock()
     }
 
     /// Records the revision of the users that a slave has saved.
     pub(crate) fn note_copy(&self, slave: u64, revision: i64) {
         /// The most slaves whose revisions are tracked. No replica group has more.
         const SLAVES_MAX: usize = 256;
-        let mut copies = self.copies.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut copies = self.copies.lock();
         if copies.len() < SLAVES_MAX || copies.contains_key(&slave) {
             copies.insert(slave, revision);
         }
@@ -298,7 +299,7 @@ impl AccessControl {
 
     /// Whether a slave has reported the current revision.
     pub(crate) fn is_copied_by(&self, slave: u64) -> bool {
-        self.copies.lock().unwrap_or_else(PoisonError::into_inner).get(&slave) == Some(&self.table.get().revision)
+        self.copies.lock().get(&slave) == Some(&self.table.get().revision)
     }
 }
 

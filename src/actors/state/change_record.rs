@@ -6,9 +6,10 @@
 
 use std::future::Future;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, MutexGuard};
 
-use super::{Log, lock};
+use parking_lot::{Mutex, MutexGuard};
+
+use super::Log;
 use crate::actors::log_writer::Durability;
 use crate::broker::history::{CHANGES_MAX, History, bytes_max};
 use crate::broker::tier::HOUR_MS;
@@ -100,7 +101,7 @@ impl Log {
     fn read_changes(&self) -> Result<MutexGuard<'_, [Read; 2]>, StoreError> {
         let hours = self.node.settings().config.changes_reserved_time;
         let since = self.node.env.expiry_time().plus(-i64::from(hours) * HOUR_MS);
-        let mut all = lock(&self.changes.read);
+        let mut all = self.changes.read.lock();
         for (queue_id, Read { next, history }) in (0..).zip(&mut *all) {
             let Some(queue) = self.store.queue(CHANGES_TOPIC, queue_id) else { continue };
             let end = queue.max();

@@ -1,8 +1,10 @@
 //! Takes a master's samples for the console's charts. It reads no file, and locks a table for one group at a time.
 
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
-use super::{Tables, lock};
+use parking_lot::MutexGuard;
+
+use super::Tables;
 use crate::broker::QueueKey;
 use crate::broker::admin::last_hour::{LastHour, Reading};
 use crate::env::Millis;
@@ -13,7 +15,7 @@ use crate::store::Store;
 impl Tables {
     /// Locks the last hour's samples for the console's charts. No other table may be locked while this one is held.
     pub(crate) fn last_hour(&self) -> MutexGuard<'_, LastHour> {
-        lock(&self.last_hour)
+        self.last_hour.lock()
     }
 
     /// Records the throughput and the consumer groups' lag for the minute that contains `wall`.

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
-use super::lock;
 use super::receive_lines::ReceiveLines;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::BrokerError;
@@ -89,7 +89,7 @@ impl Ledgers {
 
     /// Calls `read` with all POP ledgers. `None` on a broker that has never been the master.
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Book) -> T) -> Option<T> {
-        lock(&self.guarded).book.as_ref().map(read)
+        self.guarded.lock().book.as_ref().map(read)
     }
 
     /// Changes the POP ledgers. The journal stores the change soon; [`Ledgers::saved`] waits for that.
@@ -104,7 +104,7 @@ impl Ledgers {
     }
 
     fn update<T>(&self, announces: bool, change: impl FnOnce(&mut Book) -> T) -> Result<T, BrokerError> {
-        let mut guarded = lock(&self.guarded);
+        let mut guarded = self.guarded.lock();
         let book = guarded.book.as_mut().ok_or(BrokerError::PopOnSlave)?;
         let result = change(book);
         let woken = book.take_woken();
@@ -123,7 +123,7 @@ impl Ledgers {
     }
 
     pub(crate) fn subscriptions(&self) -> MutexGuard<'_, Subscriptions> {
-        lock(&self.subscriptions)
+        self.subscriptions.lock()
     }
 
     /// Wakes the receives that wait for the lite topic `name`: those of the group `only`, or of all groups.
@@ -140,7 +140,7 @@ impl Ledgers {
     }
 
     pub(crate) fn gather(&self, add: impl FnOnce(&mut Gathered)) {
-        let mut guarded = lock(&self.guarded);
+        let mut guarded = self.guarded.lock();
         add(&mut guarded.gathered);
         self.announce(&mut guarded);
     }
@@ -154,14 +154,14 @@ impl Ledgers {
     /// Takes the waiting callers and the dead letters for the `PopJournal`'s next append. Call it before collecting the
     /// ledgers' changes, so that the append includes every change that these callers wait for.
     pub(crate) fn take_gathered(&self) -> Gathered {
-        let mut guarded = lock(&self.guarded);
+        let mut guarded = self.guarded.lock();
         guarded.is_announced = false;
         std::mem::take(&mut guarded.gathered)
     }
 
     pub(crate) fn set_book(&self, book: Book) {
         self.has_any.store(book.len() > 0, Ordering::Release);
-        lock(&self.guarded).book = Some(book);
+        self.guarded.lock().book = Some(book);
     }
 
     /// Replays the journal of the master that this slave is about to replace.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::Tables;
 use super::accounts::{LOGGED_MAX, log_loss};
 use super::lite::groups_of;
-use super::{Tables, lock};
 use crate::broker::QueueKey;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
@@ -34,7 +34,7 @@ impl Tables {
                 }
             }
         }
-        let mut lost_below = lock(&self.lost_below);
+        let mut lost_below = self.lost_below.lock();
         incarnations.iter().for_each(|incarnation| _ = lost_below.remove(&incarnation.id));
     }
 
@@ -45,7 +45,7 @@ impl Tables {
             return;
         }
         let exists = |group: &Arc<str>, _: &mut u64| self.group_directory.get(group).is_some();
-        lock(&self.lost_below).retain(|incarnation, groups| {
+        self.lost_below.lock().retain(|incarnation, groups| {
             groups.retain(exists);
             !groups.is_empty() && store.lite.next_offset(*incarnation).is_some()
         });
@@ -73,7 +73,7 @@ impl Tables {
 
     /// Records that `group` has lost these offsets of a lite topic. Returns how many of them were not counted before.
     pub(crate) fn add_lite_loss(&self, group: &Arc<str>, incarnation: &IncarnationView, offsets: Range<u64>) -> i64 {
-        let mut lost_below = lock(&self.lost_below);
+        let mut lost_below = self.lost_below.lock();
         let counted_to = lost_below.entry(incarnation.id).or_default().entry(Arc::clone(group)).or_default();
         let new = offsets.start.max(*counted_to) as i64..offsets.end as i64;
         *counted_to = offsets.end.max(*counted_to);
@@ -90,7 +90,7 @@ impl Tables {
 
     /// For each of these lite topics, the offset after the last message that `group` is known to have lost.
     pub(crate) fn lost_below(&self, group: &str, incarnations: &[&IncarnationView]) -> Vec<u64> {
-        let lost_below = lock(&self.lost_below);
+        let lost_below = self.lost_below.lock();
         let of = |incarnation: &&IncarnationView| lost_below.get(&incarnation.id)?.get(group).copied();
         incarnations.iter().map(|incarnation| of(incarnation).unwrap_or(0)).collect()
     }

@@ -37,7 +37,6 @@ mod tables;
 mod throttles;
 pub(crate) mod tier;
 
-pub(crate) use super::locking::lock;
 pub use super::saved::Saved;
 pub(crate) use cold_reads::Lane;
 pub(crate) use flusher::{Done, FlusherHandle, NotApplied};

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use parking_lot::Mutex;
 
-use super::lock;
 use crate::config::broker::BrokerConfig;
 use crate::env::Env;
 use crate::net::{Remote, RemoteLimits};
@@ -34,7 +34,7 @@ impl NameServers {
     /// The NameServers that `config` names, in its order. Connections to any others are closed.
     pub(crate) fn all(&self, config: &BrokerConfig) -> Vec<Arc<Remote>> {
         let addresses = self.env.servers_of(config.name_servers());
-        let mut remotes = lock(&self.remotes);
+        let mut remotes = self.remotes.lock();
         remotes.retain(|known, _| addresses.contains(known));
         let remote = |address: &str| {
             let new = || Arc::new(Remote::new(&self.env, address, RemoteLimits::connect_within(Self::LIMIT)));
@@ -66,7 +66,7 @@ impl NameServers {
 
     /// Closes each connection once its requests have ended.
     pub(crate) fn disconnect(&self) {
-        lock(&self.remotes).clear();
+        self.remotes.lock().clear();
     }
 }
 

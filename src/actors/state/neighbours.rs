@@ -1,12 +1,12 @@
 //! The mailbox of the `NeighboursActor`, which keeps a master consistent with the cluster's other replica groups.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::lock;
 use crate::actors::address::Address;
 use crate::env::Millis;
 use crate::proto::body::group_history::GroupStart;
@@ -105,13 +105,13 @@ impl Neighbours {
     }
 
     pub(crate) fn keep_start(&self, (group, topic): (&str, &str), found: Elsewhere, until: Millis) {
-        let mut kept = lock(&self.kept);
+        let mut kept = self.kept.lock();
         kept.push_front(Kept { group: group.to_owned(), topic: topic.to_owned(), found, until });
         kept.truncate(KEPT_MAX);
     }
 
     pub(crate) fn kept_start(&self, of: (&str, &str), now: Millis) -> Option<Elsewhere> {
-        lock(&self.kept).iter().find(|it| (&*it.group, &*it.topic) == of && now < it.until).map(|it| it.found)
+        self.kept.lock().iter().find(|it| (&*it.group, &*it.topic) == of && now < it.until).map(|it| it.found)
     }
 
     pub(crate) fn set_exist(&self, exist: bool) {

@@ -2,7 +2,9 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::{Mutex, RwLock};
 
 use super::{NameServers, Settings};
 use crate::actors::failover::{Failover, Phase};
@@ -126,7 +128,7 @@ impl Node {
     pub(crate) fn on_balancer_check(&self, from: std::net::IpAddr, is_for_any: bool) {
         let checker = crate::proto::body::peers::Checker { from: from.to_canonical(), is_for_any };
         if !checker.from.is_loopback() && !self.settings().config.service_address.is_empty() {
-            super::lock(&self.balancer_checks).on_check(checker, self.now());
+            self.balancer_checks.lock().on_check(checker, self.now());
         }
     }
 
@@ -184,7 +186,7 @@ impl Node {
 
     /// A snapshot of the current settings.
     pub fn settings(&self) -> Arc<Settings> {
-        Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.settings.read())
     }
 
     /// The saved settings that take effect only after a restart.
@@ -208,7 +210,7 @@ impl Node {
     /// Replaces the settings, except for the delay levels. Those stay as at the start: each has a queue and its
     /// progress, and a message sent to a level without delivery would wait forever.
     pub(crate) fn set_settings(&self, mut settings: Settings) {
-        let mut current = self.settings.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.settings.write();
         settings.send.levels = current.send.levels.clone();
         *current = Arc::new(settings);
     }

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::select;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use super::{Node, lock};
+use super::Node;
 use crate::broker::QueueKey;
 use crate::env::{Millis, spawn};
 use crate::proto::QueueOffset;
@@ -85,14 +86,14 @@ impl ReceiveLines {
     /// Wakes the first receive in each of the group's lines, because a message may be available sooner than expected.
     pub(crate) fn wake(&self, group: &str) {
         self.counter(group).fetch_add(1, Ordering::SeqCst);
-        lock(&self.lines).get(group).into_iter().flatten().for_each(|(_, line)| line.ring());
+        self.lines.lock().get(group).into_iter().flatten().for_each(|(_, line)| line.ring());
     }
 
     /// How many receives wait for this queue.
     pub(crate) fn waiting(&self, group: &str, queue: &QueueKey) -> usize {
-        let lines = lock(&self.lines);
+        let lines = self.lines.lock();
         let of_queue = lines.get(group).into_iter().flatten().filter(|((line_queue, _), _)| line_queue == queue);
-        of_queue.map(|(_, line)| lock(&line.state).waiting.len()).sum()
+        of_queue.map(|(_, line)| line.state.lock().waiting.len()).sum()
     }
 
     /// Puts a receive that has found no message at the end of its line. Consumes its `turn` without waking the next
@@ -107,7 +108,7 @@ impl ReceiveLines {
         if let Some(mut turn) = turn {
             turn.0 = None;
         }
-        let mut lines = lock(&self.lines);
+        let mut lines = self.lines.lock();
         let line = lines.entry(Arc::clone(group)).or_default().entry(line_key).or_insert_with_key(|line_key| {
             let line = Arc::<Line>::default();
             let key = (Arc::clone(group), line_key.clone());
@@ -116,7 +117,7 @@ impl ReceiveLines {
         });
         let line = Arc::clone(line);
         let (wake, woken) = oneshot::channel();
-        let mut state = lock(&line.state);
+        let mut state = line.state.lock();
         drop(lines);
         state.joined += 1;
         let number = state.joined;
@@ -152,7 +153,7 @@ impl State {
 
 impl Line {
     fn ring(&self) {
-        lock(&self.state).alarm = Some(AT_ONCE);
+        self.state.lock().alarm = Some(AT_ONCE);
         self.changed.notify_one();
     }
 
@@ -166,7 +167,7 @@ impl Line {
     ) {
         loop {
             let alarm = self.wake_due(node.now());
-            if self.end_if_empty(&mut lock(&lines), &group, &line_key) {
+            if self.end_if_empty(&mut lines.lock(), &group, &line_key) {
                 return;
             }
             let changed = pin!(self.changed.notified());
@@ -181,7 +182,7 @@ impl Line {
 
     /// Wakes the first waiting receives if the alarm is due. Returns the time of the next alarm.
     fn wake_due(self: &Arc<Self>, now: Millis) -> Option<Millis> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let (at, count) = state.alarm?;
         if at > now {
             return Some(at);
@@ -195,7 +196,7 @@ impl Line {
     }
 
     fn end_if_empty(&self, lines: &mut ByGroup, group: &str, line_key: &LineKey) -> bool {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let Some(of_group) = lines.get_mut(group).filter(|_| state.waiting.is_empty()) else { return false };
         state.unwatch();
         of_group.remove(line_key);
@@ -208,7 +209,7 @@ impl Line {
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        let mut state = lock(&self.line.state);
+        let mut state = self.line.state.lock();
         if state.waiting.remove(&self.number).is_some() && state.waiting.is_empty() {
             self.line.changed.notify_one();
         }

@@ -1,7 +1,8 @@
 //! The broker's [`ReplicaGroup`] and its file.
 
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::Saved;
 use crate::env::Env;
@@ -26,13 +27,13 @@ impl KnownGroup {
 
     /// A copy of the current replica group.
     pub fn get(&self) -> ReplicaGroup {
-        self.group.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.group.lock().clone()
     }
 
     /// Applies `change` in memory at once, then saves the group. Returns whether the group has changed.
     pub async fn change(&self, change: impl FnOnce(&mut ReplicaGroup)) -> bool {
         let before = self.get();
-        change(&mut self.group.lock().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.group.lock());
         self.save().await;
         self.get() != before
     }

@@ -1,11 +1,13 @@
 //! [`Tables`]: a broker's topics, groups, clients, queue locks and offsets, each behind its own lock.
 
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::lite_losses::LostBelow;
-use super::{FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles, lock};
+use super::{FlusherHandle, Ledgers, Neighbours, Node, NotApplied, Throttles};
 use crate::broker::BrokerError;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::clients::Clients;
@@ -110,12 +112,10 @@ impl Tables {
     #[inline]
     #[track_caller]
     fn check_order(&self, taken: usize) {
-        fn is_held<T>(table: &Mutex<T>) -> bool {
-            matches!(table.try_lock(), Err(TryLockError::WouldBlock))
-        }
         if self.node.env.is_simulated() {
             let Tables { groups, clients, locks, offsets, delays, .. } = self;
-            let later = [is_held(groups), is_held(clients), is_held(locks), is_held(offsets), is_held(delays)];
+            let later =
+                [groups.is_locked(), clients.is_locked(), locks.is_locked(), offsets.is_locked(), delays.is_locked()];
             assert!(!later[taken..].contains(&true), "a table is locked while a later one is held");
         }
     }
@@ -123,21 +123,21 @@ impl Tables {
     #[cfg_attr(feature = "sim", track_caller)]
     pub fn topics(&self) -> MutexGuard<'_, TopicTable> {
         self.check_order(0);
-        lock(&self.topics)
+        self.topics.lock()
     }
 
     /// Locks the table of consumer groups, which RocketMQ calls subscription groups.
     #[cfg_attr(feature = "sim", track_caller)]
     pub fn groups(&self) -> MutexGuard<'_, GroupTable> {
         self.check_order(1);
-        lock(&self.groups)
+        self.groups.lock()
     }
 
     /// Locks the table of connected producers and consumers.
     #[cfg_attr(feature = "sim", track_caller)]
     pub fn clients(&self) -> MutexGuard<'_, Clients> {
         self.check_order(2);
-        lock(&self.clients)
+        self.clients.lock()
     }
 
     /// The monotonic time by which the tables' entries age.
@@ -149,14 +149,14 @@ impl Tables {
     #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn locks(&self) -> MutexGuard<'_, QueueLocks> {
         self.check_order(3);
-        lock(&self.locks)
+        self.locks.lock()
     }
 
     /// Consumer offsets.
     #[cfg_attr(feature = "sim", track_caller)]
     pub fn offsets(&self) -> MutexGuard<'_, OffsetTable> {
         self.check_order(4);
-        lock(&self.offsets)
+        self.offsets.lock()
     }
 
     /// For an offset commit on `connection`: returns the id of the committing client, and the id of the client that
@@ -230,12 +230,12 @@ impl Tables {
 
     /// Progress of the delay levels.
     pub(crate) fn delays(&self) -> MutexGuard<'_, DelayScheduler> {
-        lock(&self.delays)
+        self.delays.lock()
     }
 
     /// Locks the table of consume modes, which says which groups consume by POP.
     pub(crate) fn modes(&self) -> MutexGuard<'_, ModeTable> {
-        lock(&self.modes)
+        self.modes.lock()
     }
 
     /// The change counters of the tables that slaves copy.

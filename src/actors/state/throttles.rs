@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::select;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::{Node, lock};
+use super::Node;
 use crate::broker::directory::Directory;
 use crate::broker::groups::GroupView;
 use crate::broker::throttle::{Admission, Sharing, Throttle, Ticket, Wish};
@@ -79,7 +80,7 @@ impl Throttles {
     /// Puts a request into the line of a group that has this rate.
     pub(crate) fn join(self: &Arc<Self>, group: &Arc<str>, rate: u32, wish: Wish) -> Place {
         let now = self.node.now();
-        let State { entries, sharing, .. } = &mut *lock(&self.state);
+        let State { entries, sharing, .. } = &mut *self.state.lock();
         let entry = entries.entry(Arc::clone(group)).or_insert_with(|| {
             let throttle = Throttle::new(sharing.share(group, rate, wish.backlog, now), now);
             Entry { throttle, rate, demand: wish.backlog, wakers: BTreeMap::new() }
@@ -91,14 +92,14 @@ impl Throttles {
 
     /// Returns `true` if no task exchanges demands yet. The caller then has to start one.
     pub(crate) fn begin_sharing(&self) -> bool {
-        !std::mem::replace(&mut lock(&self.state).is_shared, true)
+        !std::mem::replace(&mut self.state.lock().is_shared, true)
     }
 
     /// Measures the demands anew, and drops the throttles that are no longer needed. Returns `None` if none is left.
     /// The task that exchanges demands then has to end.
     pub(crate) fn next_demands(&self) -> Option<Demands> {
         let now = self.node.now();
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.entries.retain(|group, entry| {
             let rate = self.groups.get(group).and_then(|group| group.limit().rate);
             entry.rate = rate.unwrap_or(entry.rate);
@@ -111,14 +112,14 @@ impl Throttles {
 
     /// Takes the results of one exchange. `neighbours` is `None` if no NameServer has responded.
     pub(crate) fn on_exchange(&self, neighbours: Option<BTreeSet<String>>) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.sharing.on_neighbours(neighbours);
         self.divide(&mut state);
     }
 
     /// Takes another broker's demands, and returns this broker's.
     pub(crate) fn on_demands(&self, theirs: Demands) -> Demands {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let own = self.demands_in(&state);
         let is_own = theirs.broker_name == own.broker_name && theirs.broker_id == own.broker_id;
         if !is_own {
@@ -130,7 +131,7 @@ impl Throttles {
 
     /// The time since the group's rate last made a request wait here.
     pub(crate) fn held_ms(&self, group: &str) -> Option<u64> {
-        lock(&self.state).entries.get(group)?.throttle.held_ms(self.node.now())
+        self.state.lock().entries.get(group)?.throttle.held_ms(self.node.now())
     }
 
     fn demands_in(&self, state: &State) -> Demands {
@@ -158,7 +159,7 @@ impl Place {
     /// Takes the request's portion if it is its turn now. Otherwise returns the time at which to ask again, if that is
     /// known.
     pub(crate) fn ask(&self) -> Result<Portion, Option<Millis>> {
-        let mut state = lock(&self.throttles.state);
+        let mut state = self.throttles.state.lock();
         let entry = state.entries.get_mut(&self.group).ok_or(None)?;
         match entry.throttle.on_ask(self.ticket, &self.wish, self.throttles.node.now()) {
             Admission::Read(messages) => {
@@ -188,7 +189,7 @@ impl Place {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        if let Some(entry) = lock(&self.throttles.state).entries.get_mut(&self.group) {
+        if let Some(entry) = self.throttles.state.lock().entries.get_mut(&self.group) {
             entry.throttle.leave(self.ticket);
             entry.wakers.remove(&self.ticket);
             entry.wake_first();
@@ -208,7 +209,7 @@ impl Portion {
 
 impl Drop for Portion {
     fn drop(&mut self) {
-        if let Some(entry) = lock(&self.throttles.state).entries.get_mut(&self.group) {
+        if let Some(entry) = self.throttles.state.lock().entries.get_mut(&self.group) {
             entry.throttle.on_read(self.messages, self.delivered);
             entry.wake_first();
         }

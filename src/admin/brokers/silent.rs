@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::{Mutex, MutexGuard};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::admin::Cluster;
 use crate::client::Error;
@@ -42,6 +43,6 @@ impl SilentBrokers {
     }
 
     fn errors(&self) -> MutexGuard<'_, BTreeMap<String, Error>> {
-        self.0.lock().expect("no holder panics")
+        self.0.lock()
     }
 }

@@ -1,10 +1,10 @@
 //! How much of a body is decompressed and shown.
 
 use std::io::Read;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
 use clap::Args;
+use parking_lot::Mutex;
 
 use crate::admin::Cluster;
 use crate::client::{Allowance, Received};
@@ -77,7 +77,7 @@ pub fn contains(message: &Received, text: &str) -> bool {
 /// hold 64 MiB.
 fn with_decoder_lock<T>(work: impl FnOnce() -> T) -> T {
     static DECODER_LOCK: Mutex<()> = Mutex::new(());
-    let _guard = DECODER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = DECODER_LOCK.lock();
     work()
 }
 

@@ -1,7 +1,7 @@
 //! Counts the messages that end without delivery and leave no record behind, and new dead letters. Health and metrics
 //! report them; docs/monitoring.md lists every way in which a message can end so.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::recent::{HOUR_MS, RecentCounts};
 use crate::broker::Report;
@@ -139,7 +139,7 @@ impl Losses {
     }
 
     fn counts(&self) -> MutexGuard<'_, Counts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

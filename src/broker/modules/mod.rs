@@ -9,7 +9,8 @@ mod sandbox;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use self::sandbox::Sandbox;
 use super::BrokerError;
@@ -106,7 +107,7 @@ impl Module {
     /// Runs the module on a message. If the module fails, the message is delivered: the consumer can still skip it,
     /// whereas a withheld message is lost to the group.
     pub fn decide(&self, argument: &str, record: &RecordView<'_>) -> Decision {
-        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut running = self.running.lock();
         let properties = record.properties();
         let parts = [argument.as_bytes(), properties.as_bytes(), record.body()];
         running.sandbox.decide(parts, record.sys_flag()).unwrap_or_else(|reason| {

@@ -1,7 +1,8 @@
 //! Chooses the broker for an admin request. Changes go to masters; reads fall back to a slave while the master is down.
 
 use std::collections::BTreeSet;
-use std::sync::MutexGuard;
+
+use parking_lot::MutexGuard;
 
 use super::Admin;
 use super::elections::may_have_lost_master;
@@ -24,7 +25,7 @@ pub(crate) struct MissedMasters {
 
 impl Admin {
     pub(crate) fn missed_masters(&self) -> MutexGuard<'_, MissedMasters> {
-        self.missed.lock().expect("no holder panics")
+        self.missed.lock()
     }
 
     /// All brokers, with or without a master; at least one.

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::MutexGuard;
 use std::time::Duration;
+
+use parking_lot::MutexGuard;
 
 use super::Admin;
 use crate::client::MessageQueue;
@@ -88,7 +89,7 @@ impl Admin {
     }
 
     fn without_failover(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.without_failover.lock().expect("no holder panics")
+        self.without_failover.lock()
     }
 }
 

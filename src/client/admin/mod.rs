@@ -31,8 +31,10 @@ mod unfinished;
 mod users;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use self::brokers::MissedMasters;
 pub(crate) use self::running_info::RunningInfo;

@@ -6,11 +6,12 @@
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use futures::future::join_all;
+use parking_lot::Mutex;
 
 use super::core::{Core, Handler};
 use super::hand_back;
@@ -58,7 +59,7 @@ pub(super) fn dispatch(core: &Arc<Core>, owned: &Arc<OwnedQueue>, messages: Vec<
 
 /// Applies `change` to the pending queue, then spawns a worker if batches wait and the concurrency allows it.
 fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
-    let mut pending = core.pending_batches.0.lock().expect("no holder panics");
+    let mut pending = core.pending_batches.0.lock();
     let changed = change(&mut pending);
     let workers_max =
         if core.client.env.canary(Canary::ClientCallsOneByOne) { 1 } else { core.settings.concurrency.max(1) };

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use ractor::ActorRef;
 use tokio::sync::Notify;
 
@@ -134,7 +135,7 @@ pub(super) struct Core {
     /// Whether the application has paused pulling for all queues.
     pub paused: AtomicBool,
     /// The latest permanent refusal of a pull, for [`super::PullConsumer::take_refusal`].
-    pub refusal: std::sync::Mutex<Option<Error>>,
+    pub refusal: parking_lot::Mutex<Option<Error>>,
     /// Whether a `Rebalance` message is already in the actor's mailbox.
     pub rebalance_pending: AtomicBool,
     pub counters: Counters,
@@ -151,15 +152,15 @@ impl Core {
     }
 
     pub fn owned(&self) -> MutexGuard<'_, BTreeMap<MessageQueue, Arc<OwnedQueue>>> {
-        self.owned.lock().expect("no holder panics")
+        self.owned.lock()
     }
 
     pub fn leaving(&self) -> MutexGuard<'_, BTreeMap<MessageQueue, Leaving>> {
-        self.leaving.lock().expect("no holder panics")
+        self.leaving.lock()
     }
 
     pub fn subscriptions(&self) -> MutexGuard<'_, BTreeMap<String, SubscriptionData>> {
-        self.subscriptions.lock().expect("no holder panics")
+        self.subscriptions.lock()
     }
 
     pub fn subscription(&self, topic: &str) -> Option<SubscriptionData> {

@@ -2,9 +2,10 @@
 //! and direct consumption.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::core::{Core, Handler};
@@ -34,7 +35,7 @@ struct Counted {
 impl Counters {
     /// Counts a listener call with `count` messages. `done` says whether it succeeded.
     pub fn consumed(&self, topic: &str, done: bool, count: usize, took: Duration) {
-        let mut table = self.0.lock().expect("no holder panics");
+        let mut table = self.0.lock();
         if !table.contains_key(topic) {
             table.insert(topic.to_owned(), Counted::default());
         }
@@ -201,7 +202,7 @@ impl Core {
             (owned.queue.clone(), info)
         };
         let seconds = (self.client.env.clock.now().since(self.started_at) as f64 / 1000.0).max(1.0);
-        let counted = self.counters.0.lock().expect("no holder panics").clone();
+        let counted = self.counters.0.lock().clone();
         let topic = |(topic, counted): (String, Counted)| {
             let info = TopicInfo {
                 consume_failed_msgs: counted.failed,

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Mutex;
+
+use parking_lot::Mutex;
 
 use crate::client::MessageQueue;
 use crate::client::error::Error;
@@ -48,8 +49,8 @@ impl LocalOffsets {
         Ok(LocalOffsets { table: Mutex::new(table), file: tokio::sync::Mutex::new(file) })
     }
 
-    fn table(&self) -> std::sync::MutexGuard<'_, BTreeMap<MessageQueue, i64>> {
-        self.table.lock().expect("no holder panics")
+    fn table(&self) -> parking_lot::MutexGuard<'_, BTreeMap<MessageQueue, i64>> {
+        self.table.lock()
     }
 }
 

@@ -1,10 +1,11 @@
 //! A consumer's state for one queue, from assignment to revocation. A queue that is assigned again gets a new
 //! [`OwnedQueue`].
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, SemaphorePermit};
 
 use crate::client::MessageQueue;
@@ -77,7 +78,7 @@ impl OwnedQueue {
     }
 
     pub fn process(&self) -> MutexGuard<'_, ProcessQueue> {
-        self.process.lock().expect("no holder panics")
+        self.process.lock()
     }
 
     /// Buffers pulled messages, and sets the offset of the next pull.
@@ -123,12 +124,12 @@ impl OwnedQueue {
 
     /// Until when the lock may be relied on; `None` if it was lost, or there is none.
     pub fn locked_until(&self) -> Option<Duration> {
-        *self.locked_until.lock().expect("no holder panics")
+        *self.locked_until.lock()
     }
 
     /// Sets the lease's end after a renewal. `None` means that the lock is lost.
     pub fn set_locked(&self, until: Option<Duration>) {
-        *self.locked_until.lock().expect("no holder panics") = until;
+        *self.locked_until.lock() = until;
         if until.is_none() {
             self.lost.notify_one();
         }

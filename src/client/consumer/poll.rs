@@ -193,7 +193,7 @@ impl PullConsumer {
     /// Takes the latest refusal of a pull that needs an operator to fix it, such as a missing permission. The consumer
     /// keeps retrying meanwhile.
     pub fn take_refusal(&self) -> Option<Error> {
-        self.core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+        self.core.refusal.lock().take()
     }
 
     async fn next_batch(&mut self, wait: Duration) -> Result<Option<Batch>, Error> {
@@ -279,7 +279,7 @@ impl PullConsumer {
     /// [`Error::Invalid`] if its queues are assigned by rebalancing.
     pub async fn assign(&mut self, queues: Vec<MessageQueue>) -> Result<(), Error> {
         {
-            let mut assigned = self.core.assigned.lock().expect("no holder panics");
+            let mut assigned = self.core.assigned.lock();
             if assigned.is_none() {
                 return Err(Error::Invalid(
                     "cannot assign queues: this consumer shares its queues with other members".into(),

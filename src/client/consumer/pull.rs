@@ -79,7 +79,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
                 }
                 let pause = after_error(&core, &owned, &error);
                 if permanent.is_some() {
-                    *core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(error);
+                    *core.refusal.lock() = Some(error);
                 }
                 pause
             }

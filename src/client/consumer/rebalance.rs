@@ -181,7 +181,7 @@ impl State {
     /// Computes the queues of `topic` that are assigned to this consumer.
     async fn share(&self, topic: &str) -> Result<Vec<MessageQueue>, Error> {
         let core = &self.core;
-        let assigned = core.assigned.lock().expect("no holder panics").clone();
+        let assigned = core.assigned.lock().clone();
         if let Some(assigned) = assigned {
             core.client.route(topic).await?;
             return Ok(assigned.into_iter().filter(|queue| queue.topic == topic).collect());

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use ractor::Actor;
 use tokio::sync::oneshot;
 
@@ -99,7 +100,7 @@ impl Setup {
             actor: OnceLock::new(),
             membership: OnceLock::new(),
             paused: AtomicBool::new(false),
-            refusal: std::sync::Mutex::default(),
+            refusal: parking_lot::Mutex::default(),
             rebalance_pending: AtomicBool::new(false),
             counters: Counters::default(),
             started_at: shared.env.clock.now(),

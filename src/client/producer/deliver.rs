@@ -277,8 +277,8 @@ impl Inner {
         Error::NoNameServer { reason: format!("no route within {} ms", self.settings.timeout.as_millis()) }
     }
 
-    fn choices(&self) -> std::sync::MutexGuard<'_, Choices> {
-        self.choices.lock().expect("no holder panics")
+    fn choices(&self) -> parking_lot::MutexGuard<'_, Choices> {
+        self.choices.lock()
     }
 }
 

@@ -33,7 +33,7 @@ impl Producer {
         let bytes = size_of(&message);
         let (reply, answer) = oneshot::channel();
         let pushed = {
-            let mut gathering = self.inner.gathering.lock().expect("no holder panics");
+            let mut gathering = self.inner.gathering.lock();
             gathering.push(&kind, Waiting { message, reply }, bytes)
         };
         for full in pushed.full {
@@ -45,7 +45,7 @@ impl Producer {
             let hold = settings.auto_batch.unwrap_or_default().hold;
             spawn(async move {
                 inner.client.env.clock.sleep(hold).await;
-                let batch = inner.gathering.lock().expect("no holder panics").take(&kind, number);
+                let batch = inner.gathering.lock().take(&kind, number);
                 if let Some(batch) = batch {
                     inner.send_gathered(batch).await;
                 }

@@ -10,8 +10,9 @@ mod transaction;
 
 use std::collections::BTreeMap;
 use std::slice::from_mut;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
 

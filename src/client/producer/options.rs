@@ -1,8 +1,9 @@
 //! A producer's options, and its builder.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::gather::Gathering;

@@ -14,10 +14,11 @@ mod receive;
 mod sources;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
 pub use builder::SimpleConsumerBuilder;
@@ -88,7 +89,7 @@ struct Core {
 
 impl Core {
     fn sources(&self) -> MutexGuard<'_, Sources> {
-        self.sources.lock().expect("no holder panics")
+        self.sources.lock()
     }
 
     fn has_ended(&self) -> bool {

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::LazyLock;
+
+use parking_lot::Mutex;
 
 const VARIABLE: &str = "METAQ_TEST_TRACE";
 
@@ -18,7 +20,7 @@ pub(super) fn add(mark: &'static str) {
         std::fs::File::options().append(true).open(path).ok()
     });
     let Some(mut file) = FILE.as_ref() else { return };
-    if TRACED.lock().unwrap_or_else(PoisonError::into_inner).insert(mark) {
+    if TRACED.lock().insert(mark) {
         let _ = file.write_all(format!("{mark}\n").as_bytes());
     }
 }

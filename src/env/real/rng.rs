@@ -1,7 +1,6 @@
 //! Random numbers seeded by the operating system.
 
-use std::sync::Mutex;
-
+use parking_lot::Mutex;
 use rand::rngs::{SmallRng, SysRng};
 use rand::{Rng as _, TryRng};
 
@@ -18,7 +17,7 @@ impl Default for SystemRng {
 
 impl Rng for SystemRng {
     fn next_u64(&self) -> u64 {
-        self.0.lock().expect("no code panics while it holds this lock").next_u64()
+        self.0.lock().next_u64()
     }
 
     fn fill_secret(&self, bytes: &mut [u8]) {

@@ -2,9 +2,9 @@
 //! send names no queue.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
-use crate::actors::state::lock;
+use parking_lot::Mutex;
+
 use crate::env::Millis;
 
 /// How long a master gets no sends of a topic after it has refused one.
@@ -31,10 +31,10 @@ pub(super) struct Avoided {
 
 impl Avoided {
     pub(super) fn health(&self, broker_name: &str, topic: &str, now: Millis) -> Health {
-        if lock(&self.silent).contains_key(broker_name) {
+        if self.silent.lock().contains_key(broker_name) {
             return Health::Silent;
         }
-        let mut refused = lock(&self.refused);
+        let mut refused = self.refused.lock();
         if refused.is_empty() {
             return Health::Well;
         }
@@ -48,7 +48,7 @@ impl Avoided {
 
     /// Whether to probe an unresponsive master now. `true` for one caller every [`ASK_EVERY_MS`].
     pub(super) fn is_time_to_ask(&self, broker_name: &str, now: Millis) -> bool {
-        let mut silent = lock(&self.silent);
+        let mut silent = self.silent.lock();
         silent.get_mut(broker_name).filter(|at| now.since(**at) >= ASK_EVERY_MS).map(|at| *at = now).is_some()
     }
 
@@ -57,7 +57,7 @@ impl Avoided {
     }
 
     pub(super) fn on_life(&self, broker_name: &str) {
-        lock(&self.silent).remove(broker_name);
+        self.silent.lock().remove(broker_name);
     }
 
     pub(super) fn on_refusal(&self, broker_name: &str, topic: &str, now: Millis) {
@@ -66,7 +66,7 @@ impl Avoided {
 }
 
 fn note<K: Ord>(all: &Mutex<BTreeMap<K, Millis>>, key: K, now: Millis) {
-    let mut all = lock(all);
+    let mut all = all.lock();
     if all.len() >= ENTRIES_MAX {
         all.clear();
     }

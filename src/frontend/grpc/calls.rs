@@ -19,7 +19,7 @@ use super::exchange::{Reader, Responder, Unread, discard};
 use super::links::Forwarder;
 use super::{acks, lite, members, receive, routes, send, telemetry, transactions};
 use crate::access::{Caller, Denied, Meter, Need, SMALL_BODY_BYTES, shown};
-use crate::actors::state::{Node, lock};
+use crate::actors::state::Node;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::flow::Permit;
 use crate::env::Millis;
@@ -220,7 +220,7 @@ fn check_namespace(backend: &Backend, namespace: &str) -> Result<(), Status> {
 }
 
 fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Meter>, Status> {
-    let mut callers = lock(&connection.callers);
+    let mut callers = connection.callers.lock();
     if let Some(meter) = callers.meter(caller.and_then(Caller::name)) {
         return Ok(Arc::clone(meter));
     }
@@ -231,7 +231,7 @@ fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Mete
 }
 
 fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Denied> {
-    let Some(mut seen) = connection.seen.as_ref().map(lock) else { return Ok(None) };
+    let Some(mut seen) = connection.seen.as_ref().map(Mutex::lock) else { return Ok(None) };
     let access = &connection.backend.node.access;
     access.refresh(&mut seen);
     let signed = Signed::of(all.authorization, all.date_time);

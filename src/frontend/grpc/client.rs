@@ -6,11 +6,12 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{join5, select};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
 use super::avoided::Avoided;
@@ -27,7 +28,7 @@ use super::relays::{self, Questions};
 use super::renewal::Renewals;
 use super::{members, renewal};
 use crate::access::Caller;
-use crate::actors::state::{BackCheck, Displacement, FrontEnd, Node, lock};
+use crate::actors::state::{BackCheck, Displacement, FrontEnd, Node};
 use crate::broker::clients::EXPIRY_MS;
 use crate::broker::flow::ByteBudget;
 use crate::broker::pop::Holder;
@@ -107,11 +108,11 @@ impl Clients {
     }
 
     fn get(&self, id: ConnectionId) -> Option<Arc<Client>> {
-        lock(&self.all).by_id.get(&id)?.upgrade()
+        self.all.lock().by_id.get(&id)?.upgrade()
     }
 
     pub(super) fn all(&self) -> Vec<Arc<Client>> {
-        lock(&self.all).by_id.values().filter_map(Weak::upgrade).collect()
+        self.all.lock().by_id.values().filter_map(Weak::upgrade).collect()
     }
 
     pub(super) fn close_all(&self) {
@@ -123,7 +124,7 @@ impl Clients {
 
 impl FrontEnd for Clients {
     fn serves(&self, connection: ConnectionId) -> bool {
-        lock(&self.all).by_id.contains_key(&connection)
+        self.all.lock().by_id.contains_key(&connection)
     }
 
     fn is_open(&self, connection: ConnectionId) -> bool {
@@ -220,7 +221,7 @@ impl Visit {
         caller: Option<&Caller>,
     ) -> Result<Arc<Visit>, Status> {
         let user = caller.and_then(Caller::name);
-        let mut visits = lock(&connection.clients);
+        let mut visits = connection.clients.lock();
         let known = visits.iter().find(|it| it.0.name == name && it.0.user.as_deref() == user && !it.0.is_closed());
         let visit = match known {
             Some(visit) => Arc::clone(visit),
@@ -234,7 +235,7 @@ impl Visit {
                 visit
             }
         };
-        let mut state = lock(&visit.0.state);
+        let mut state = visit.0.state.lock();
         state.last_call = connection.backend.node.now();
         state.caller = caller.cloned();
         drop(state);
@@ -244,9 +245,9 @@ impl Visit {
     fn begin(connection: &Connection, name: &str, user: Option<&str>, language: Language) -> Result<Visit, Status> {
         let backend = &connection.backend;
         let holder = Holder::of(name, user);
-        let mut all = lock(&backend.grpc.all);
+        let mut all = backend.grpc.all.lock();
         if let Some(client) = all.by_holder.get(&holder).and_then(|id| all.by_id.get(id)?.upgrade()) {
-            let mut state = lock(&client.state);
+            let mut state = client.state.lock();
             if !client.is_closed() && client.user.as_deref() == user {
                 state.connections += 1;
                 return Ok(Visit(Arc::clone(&client)));
@@ -283,7 +284,7 @@ impl Visit {
 
     /// Whether the connection can forget this client: it is closed, or has had no call for a while.
     pub(super) fn is_over(this: &Arc<Visit>, now: Millis) -> bool {
-        this.0.is_closed() || Arc::strong_count(this) == 1 && now.since(lock(&this.0.state).last_call) > EXPIRY_MS
+        this.0.is_closed() || Arc::strong_count(this) == 1 && now.since(this.0.state.lock().last_call) > EXPIRY_MS
     }
 }
 
@@ -293,7 +294,7 @@ impl Drop for Visit {
         if backend.node.env.canary(Canary::PopLeaseEndsWithConnection) {
             pop::holder_gone(backend.pop_context(), *holder);
         }
-        let mut state = lock(state);
+        let mut state = state.lock();
         state.connections -= 1;
         state.disconnected = backend.node.now();
     }
@@ -312,7 +313,7 @@ impl Client {
         );
         select(pin!(self.until_closed()), Box::pin(work)).await;
         {
-            let mut all = lock(&self.backend.grpc.all);
+            let mut all = self.backend.grpc.all.lock();
             all.by_id.remove(&self.id);
             if all.by_holder.get(&self.holder) == Some(&self.id) {
                 all.by_holder.remove(&self.holder);
@@ -326,7 +327,7 @@ impl Client {
         let (short_ms, long_ms) = LINGER_MS;
         loop {
             node.env.clock.sleep(Duration::from_millis(short_ms)).await;
-            let state = lock(&self.state);
+            let state = self.state.lock();
             let linger_ms =
                 if state.held_topics.is_empty() && state.half_topics.is_empty() { short_ms } else { long_ms };
             if state.connections == 0 && node.now().since(state.disconnected) >= linger_ms {
@@ -336,7 +337,7 @@ impl Client {
     }
 
     pub(super) fn caller(&self) -> Option<Caller> {
-        lock(&self.state).caller.clone()
+        self.state.lock().caller.clone()
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -383,7 +384,7 @@ impl Client {
     }
 
     pub(super) fn push_framed(&self, command: Vec<u8>) -> Result<(), CallError> {
-        let (commands, responses) = lock(&self.state).commands.clone().ok_or(CallError::Closed)?;
+        let (commands, responses) = self.state.lock().commands.clone().ok_or(CallError::Closed)?;
         if responses.is_full() {
             return Err(CallError::Busy);
         }

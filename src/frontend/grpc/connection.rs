@@ -3,8 +3,8 @@
 use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, Either, select};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use parking_lot::Mutex;
 
 use super::calls;
 use super::client::Visit;
@@ -19,7 +20,7 @@ use super::exchange::Responses;
 use super::listener::{Phase, Stop};
 use super::send::Sending;
 use crate::actors::security::Snapshot;
-use crate::actors::state::{Lane, Node, lock};
+use crate::actors::state::{Lane, Node};
 use crate::broker::flow::SessionFlow;
 use crate::env::{Changes, Millis, Stream};
 use crate::frontend::Backend;
@@ -111,7 +112,7 @@ impl Connection {
     }
 
     fn close_clients(&self) {
-        for visit in lock(&self.clients).drain(..) {
+        for visit in self.clients.lock().drain(..) {
             visit.0.close();
         }
     }
@@ -243,14 +244,14 @@ impl Task {
         }
 
         let Backend { node, log, .. } = &*connection.backend;
-        lock(&connection.sending).respond(node, cx);
+        connection.sending.lock().respond(node, cx);
         while let Poll::Ready(Some(())) = self.calls.poll_next_unpin(cx) {}
         if connection.is_turned_away.swap(false, Ordering::Relaxed) {
             self.http2.graceful_shutdown();
             cx.waker().wake_by_ref();
         }
         // The sends of one read are one batch.
-        lock(&connection.sending).submit(node, log);
+        connection.sending.lock().submit(node, log);
 
         while self.tick.as_mut().poll(cx).is_ready() {
             self.tick = node.env.clock.sleep(TICK);
@@ -277,7 +278,7 @@ impl Task {
         let node = &connection.backend.node;
         let responses = &connection.responses;
         let now = node.now();
-        lock(&connection.clients).retain(|visit| !Visit::is_over(visit, now));
+        connection.clients.lock().retain(|visit| !Visit::is_over(visit, now));
 
         if std::mem::take(&mut ticks.has_new_calls) || !self.calls.is_empty() {
             self.last_call = now;

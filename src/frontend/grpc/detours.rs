@@ -4,16 +4,16 @@
 //! A gRPC client has one connection for all replica groups, so it cannot work around a broken link by itself.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join;
 use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
 
 use super::places::Master;
 use crate::actors::broker::members::ask;
 use crate::actors::broker::reach::reaches;
-use crate::actors::state::lock;
 use crate::env::{Canary, Env, Millis, spawn};
 use crate::frontend::Backend;
 use crate::proto::body::peers::{OF_MASTER, PeerReport, REPORT};
@@ -40,14 +40,14 @@ struct Way {
 impl Detours {
     /// The address to connect to for this master: its own, or that of a relaying slave.
     pub(super) fn address_for(&self, master: &Master) -> String {
-        let ways = lock(&self.0);
+        let ways = self.0.lock();
         let detour = ways.get(&master.name).and_then(|way| way.detour.as_ref());
         detour.filter(|(to, _)| *to == master.address).map_or(&master.address, |(_, slave)| slave).clone()
     }
 
     /// Marks a test as running if one is due. Returns `true` for only one caller.
     fn begin_test(&self, name: &str, now: Millis) -> bool {
-        let mut ways = lock(&self.0);
+        let mut ways = self.0.lock();
         if let Some(way) = ways.get_mut(name) {
             return way.tested.take_if(|tested| now.since(*tested) >= TEST_AGAIN_MS).is_some();
         }
@@ -93,7 +93,7 @@ fn note(backend: &Backend, master: Master, slave: Option<String>) {
         }
     }
     let detour = slave.map(|slave| (master.address, slave));
-    lock(&detours.0).insert(master.name, Way { detour, tested: Some(backend.node.now()) });
+    detours.0.lock().insert(master.name, Way { detour, tested: Some(backend.node.now()) });
 }
 
 /// The slaves to try as relays. If the one in use is still listed, only that is returned, so that a working detour does

@@ -3,10 +3,10 @@
 //! A master that cannot be told at once is told with the client's next heartbeat, and in any case before its first receive there.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::future::{join_all, select};
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::acks::Consuming;
@@ -16,7 +16,6 @@ use super::links::{Forwarder, WRITE_LIMIT_MS, successful};
 use super::members::TOPICS_MAX;
 use super::places::{self, Place};
 use crate::access::{Actions, Need};
-use crate::actors::state::lock;
 use crate::env::{Millis, spawn};
 use crate::net::Charge;
 use crate::proto::grpc::Status;
@@ -52,30 +51,30 @@ struct Start {
 
 impl Starts {
     pub(super) fn clear(&self) {
-        lock(&self.all).clear();
+        self.all.lock().clear();
     }
 
     pub(super) fn topics(&self) -> Vec<String> {
-        lock(&self.all).keys().map(|(_, topic)| topic.clone()).collect()
+        self.all.lock().keys().map(|(_, topic)| topic.clone()).collect()
     }
 
     fn with<T>(&self, of: Consuming<'_>, change: impl FnOnce(&mut Start) -> T) -> Option<T> {
-        lock(&self.all).get_mut(&(of.group.to_owned(), of.topic.to_owned())).map(change)
+        self.all.lock().get_mut(&(of.group.to_owned(), of.topic.to_owned())).map(change)
     }
 }
 
 /// Records the subscriptions of a consumer that has sent its settings with these topics.
 pub(super) async fn on_settings(call: &Call, group: &str, mut topics: Vec<String>) {
-    topics.extend(lock(&call.client.starts.routed).keys().filter(|topic| may_consume(call, topic)).cloned());
+    topics.extend(call.client.starts.routed.lock().keys().filter(|topic| may_consume(call, topic)).cloned());
     join_all(topics.iter().map(|topic| on_subscription(call, Consuming { group, topic }))).await;
 }
 
 /// Treats a consumer's route request as a subscription. A running consumer that adds a topic only requests its route,
 /// and its next settings can be minutes away.
 pub(super) async fn on_route(call: &Call, topic: &str) {
-    let membership = lock(&call.client.state).membership.as_ref().map(|(data, _)| data.clone());
+    let membership = call.client.state.lock().membership.as_ref().map(|(data, _)| data.clone());
     let Some(membership) = membership else {
-        let mut routed = lock(&call.client.starts.routed);
+        let mut routed = call.client.starts.routed.lock();
         if routed.len() < ROUTED_MAX {
             routed.entry(topic.to_owned()).or_insert(call.node().wall());
         }
@@ -102,12 +101,12 @@ pub(super) async fn on_subscription(call: &Call, of: Consuming<'_>) {
 /// Records a subscription. Returns `true` if it is new and within the limits.
 fn note(client: &Client, of: Consuming<'_>) -> bool {
     let key = (of.group.to_owned(), of.topic.to_owned());
-    let mut all = lock(&client.starts.all);
+    let mut all = client.starts.all.lock();
     if all.contains_key(&key) || all.len() >= TOPICS_MAX || client.receives.is_lite_group(of.group) {
         return false;
     }
     let Ok(_charge) = client.backend.grpc.keep(START_BYTES) else { return false };
-    let at = lock(&client.starts.routed).remove(of.topic).unwrap_or_else(|| client.backend.node.wall());
+    let at = client.starts.routed.lock().remove(of.topic).unwrap_or_else(|| client.backend.node.wall());
     all.insert(key, Start { at, told: BTreeMap::new(), is_announcing: false, _charge });
     true
 }

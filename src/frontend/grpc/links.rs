@@ -9,17 +9,17 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 
 use super::client::Client;
 use super::places::{self, Master};
 use super::status::of_response;
 use super::{detours, lite, relays};
 use crate::access::Caller;
-use crate::actors::state::lock;
 use crate::env::{Millis, Party};
 use crate::frontend::Backend;
 use crate::frontend::remoting::relay::HOLD;
@@ -80,7 +80,7 @@ impl Drop for Link {
 impl Links {
     /// Removes and returns the open links. Later requests open new ones.
     pub(super) async fn take_all(&self) -> Vec<Arc<Link>> {
-        let slots = std::mem::take(&mut *lock(&self.0));
+        let slots = std::mem::take(&mut *self.0.lock());
         let mut links = Vec::new();
         for slot in slots.into_values() {
             links.extend(slot.lock().await.link.take());
@@ -90,7 +90,7 @@ impl Links {
 
     /// Gives up the direct link to `master`, if there is one.
     pub(super) fn give_up_direct(&self, master: &Master) {
-        let Some(slot) = lock(&self.0).get(&master.name).cloned() else { return };
+        let Some(slot) = self.0.lock().get(&master.name).cloned() else { return };
         // Whoever holds the slot is about to make a request, which tests the path itself.
         let Ok(slot) = slot.try_lock() else { return };
         if let Some(link) = slot.link.as_ref().filter(|link| link.address == master.address) {
@@ -127,7 +127,7 @@ impl Client {
             detours::test_soon(&self.backend, master);
         }
         let node = &self.backend.node;
-        let slot = Arc::clone(lock(&self.links.0).entry(name.clone()).or_default());
+        let slot = Arc::clone(self.links.0.lock().entry(name.clone()).or_default());
         let mut slot = slot.lock().await;
         if slot.master != master.address || slot.address != *address {
             let begins_detour = slot.master == master.address && slot.address == master.address;

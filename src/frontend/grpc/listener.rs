@@ -2,14 +2,14 @@
 
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use super::connection::{self, End};
-use crate::actors::state::lock;
 use crate::env::{Changes, Clock, Listener, LogLimit, Pass, Stream, isolate_connection, spawn};
 use crate::frontend::Backend;
 use crate::net::{Budget, SessionThreads, admission};
@@ -161,6 +161,6 @@ impl Port {
     }
 
     fn may_log(&self, kind: &'static str) -> Option<Pass> {
-        lock(&self.logged).pass(kind, self.backend.node.now())
+        self.logged.lock().pass(kind, self.backend.node.now())
     }
 }

@@ -12,7 +12,6 @@ use super::links::SHORT_LIMIT_MS;
 use super::places::{self, Master, Place};
 use super::{group_start, renewal};
 use crate::access::{Actions, Denied, Need};
-use crate::actors::state::lock;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::clients::Connection;
 use crate::frontend::Backend;
@@ -74,9 +73,9 @@ pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Optio
         }
     }
     if let Some(bytes) = bytes {
-        lock(&client.state).membership = Some((data, grpc.keep(bytes)?));
+        client.state.lock().membership = Some((data, grpc.keep(bytes)?));
     }
-    lock(&client.state).ticket.clone_from(&call.ticket);
+    client.state.lock().ticket.clone_from(&call.ticket);
     pop::holder_seen(call.backend().pop_context(), client.holder);
     register(client).await
 }
@@ -84,7 +83,7 @@ pub(super) async fn join(call: &mut Call, data: Arc<HeartbeatData>, bytes: Optio
 /// Registers a producer for the back-checks of a topic to which it sends a half message.
 pub(super) async fn note_half(client: &Client, topic: &str) -> Result<(), Status> {
     {
-        let topics = &mut lock(&client.state).half_topics;
+        let topics = &mut client.state.lock().half_topics;
         if topics.contains(topic) || topics.len() >= TOPICS_MAX {
             return Ok(());
         }
@@ -95,14 +94,14 @@ pub(super) async fn note_half(client: &Client, topic: &str) -> Result<(), Status
 
 /// Records that a consumer has renewed leases in a topic, so that the topic's masters get its heartbeats.
 pub(super) fn note_held(client: &Client, topic: &str) {
-    let topics = &mut lock(&client.state).held_topics;
+    let topics = &mut client.state.lock().held_topics;
     if !topics.contains(topic) && topics.len() < TOPICS_MAX {
         topics.insert(topic.to_owned());
     }
 }
 
 fn heartbeat_of(client: &Client) -> HeartbeatData {
-    let state = lock(&client.state);
+    let state = client.state.lock();
     let mut data = state.membership.as_ref().map(|(data, _)| HeartbeatData::clone(data)).unwrap_or_default();
     data.producer_data_set.extend(producer(state.half_topics.iter().map(String::as_str)).producer_data_set);
     // Back-checks need the Telemetry stream, which a load balancer may have routed to another broker.
@@ -128,7 +127,7 @@ fn unrecognized() -> Status {
 /// Heartbeat. After a restart of the broker it can precede the settings; the client is then registered from the
 /// heartbeat alone.
 pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Result<StatusResponse, Status> {
-    let known = lock(&call.client.state).membership.as_ref().map(|(data, _)| Arc::clone(data));
+    let known = call.client.state.lock().membership.as_ref().map(|(data, _)| Arc::clone(data));
     let (data, bytes) = match (known, request.client_type) {
         (Some(data), _) => (data, None),
         (None, client_type::PRODUCER) => (Arc::new(producer([])), Some(0)),
@@ -153,14 +152,14 @@ pub(super) async fn heartbeat(mut call: Call, request: HeartbeatRequest) -> Resu
 /// NotifyClientTermination. It affects only the caller's own client, so it needs no right.
 pub(super) async fn terminate(call: Call, request: NotifyClientTerminationRequest) -> Result<StatusResponse, Status> {
     let group = Resource::name_of(&request.group);
-    if lock(&call.client.state).membership.is_none() && group.is_empty() {
+    if call.client.state.lock().membership.is_none() && group.is_empty() {
         return Err(unrecognized());
     }
     end_leases(&call.client, group).await;
     leave(&call.client).await;
     call.client.starts.clear();
     *call.client.lite_set.lock().await = Default::default();
-    let mut state = lock(&call.client.state);
+    let mut state = call.client.state.lock();
     (state.membership, state.half_topics, state.held_topics) = Default::default();
     Ok(StatusResponse { status: Some(Status::ok()) })
 }
@@ -202,7 +201,7 @@ fn unregistering(client: &Client, group: Option<&str>) -> Command {
 
 /// The other masters of a client's topics. If its settings went to another broker, all that know its group.
 async fn other_masters(client: &Client, data: &HeartbeatData, group: &str) -> Vec<Master> {
-    let mut topics = lock(&client.state).held_topics.clone();
+    let mut topics = client.state.lock().held_topics.clone();
     topics.extend(data.producer_data_set.iter().map(|it| it.group_name.clone()));
     match data.consumer_data_set.first() {
         Some(it) if !it.subscription_data_set.is_empty() => {
@@ -249,7 +248,7 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
 pub(super) async fn follow_stream(client: &Arc<Client>) {
     loop {
         client.stream_ended.notified().await;
-        if lock(&client.state).commands.is_none() {
+        if client.state.lock().commands.is_none() {
             leave(client).await;
         }
     }
@@ -262,7 +261,7 @@ pub(super) async fn watch_rights(client: &Arc<Client>) {
     loop {
         access.changed(&seen).await;
         access.refresh(&mut seen);
-        let Some(mut ticket) = lock(&client.state).ticket.clone() else { continue };
+        let Some(mut ticket) = client.state.lock().ticket.clone() else { continue };
         if let Err(denied) = ticket.renew(access) {
             crate::sometimes!("a gRPC client was closed when it lost its right");
             access.audit.refused(ticket.caller.peer, ticket.caller.name(), ticket.code, &denied);

@@ -2,15 +2,17 @@
 //! group.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::calls::Call;
 use super::links::{SHORT_LIMIT_MS, unreadable};
 use crate::access::shown;
 use crate::actors::failover::Standing;
+use crate::actors::state::Node;
 use crate::actors::state::options::boot_options;
-use crate::actors::state::{Node, lock};
 use crate::broker::BrokerError;
 use crate::broker::groups::GroupView;
 use crate::broker::lite::LiteGroup;
@@ -250,11 +252,11 @@ type SettingKey = (i32, String, String);
 
 impl RemoteSettings {
     fn get(&self, key: &SettingKey, now: Millis) -> Option<i32> {
-        lock(&self.0).get(key).filter(|(fetched, _)| now.since(*fetched) < CACHED_MS).map(|(_, value)| *value)
+        self.0.lock().get(key).filter(|(fetched, _)| now.since(*fetched) < CACHED_MS).map(|(_, value)| *value)
     }
 
     fn put(&self, key: SettingKey, now: Millis, value: i32) -> i32 {
-        let mut cached = lock(&self.0);
+        let mut cached = self.0.lock();
         if cached.len() >= CACHED_MAX {
             cached.clear();
         }

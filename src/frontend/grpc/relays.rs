@@ -2,15 +2,15 @@
 //! stream.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::oneshot;
 
 use super::client::Client;
-use crate::actors::state::lock;
 use crate::broker::BrokerError;
 use crate::proto::body::client::{ConsumeMessageDirectlyResult, ConsumeResult};
 use crate::proto::body::{ConsumeType, to_vec};
@@ -32,7 +32,7 @@ impl Questions {
     pub(super) fn on_reply(&self, reply: TelemetryCommand) {
         let traced = reply.thread_stack_trace.as_ref().map(|trace| &trace.nonce);
         let nonce = traced.or(reply.verify_message_result.as_ref().map(|result| &result.nonce));
-        if let Some(asker) = nonce.and_then(|nonce| lock(&self.0).remove(nonce)) {
+        if let Some(asker) = nonce.and_then(|nonce| self.0.lock().remove(nonce)) {
             let _ = asker.send(reply);
         }
     }
@@ -60,7 +60,7 @@ async fn running_info(client: &Client, group: &str, with_threads: bool) -> Resul
             |nonce| TelemetryCommand { print_thread_stack_trace: Some(Nonce { nonce }), ..TelemetryCommand::default() };
         jstack = ask(client, group, command).await?.thread_stack_trace.and_then(|trace| trace.thread_stack_trace);
     }
-    let membership = lock(&client.state).membership.as_ref().map(|(data, _)| Arc::clone(data)).unwrap_or_default();
+    let membership = client.state.lock().membership.as_ref().map(|(data, _)| Arc::clone(data)).unwrap_or_default();
     let subscriptions: Vec<_> = membership.consumer_data_set.iter().flat_map(|it| &it.subscription_data_set).collect();
     let consume_type = membership.consumer_data_set.first().map_or(ConsumeType::ConsumePop, |it| it.consume_type);
     let is_ordered =
@@ -111,7 +111,7 @@ async fn ask(
     let group = group.to_owned();
     let name = client.name.clone();
     {
-        let mut waiting = lock(&client.questions.0);
+        let mut waiting = client.questions.0.lock();
         waiting.retain(|_, asker| !asker.is_closed());
         if waiting.len() >= QUESTIONS_MAX {
             return Err(BrokerError::Overload);

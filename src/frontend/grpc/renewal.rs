@@ -4,17 +4,17 @@
 //! refuses them once the consumer has changed the lease. Apache's broker takes each for a change of the invisible time.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::acks::{Consuming, new_receipt};
 use super::client::Client;
 use super::links::WRITE_LIMIT_MS;
 use super::places::{self, Master, Place};
-use crate::actors::state::lock;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::Millis;
 use crate::net::Charge;
@@ -85,13 +85,13 @@ impl Renewals {
         let pop_time = receipt.pop_time;
         let master = master.clone();
         let held = Held { pop_time, receipt: receipt.clone(), master, received: now, attempt_id, due: None, _charge };
-        lock(&self.held).insert(key(of, receipt), held);
+        self.held.lock().insert(key(of, receipt), held);
         self.added.notify_one();
     }
 
     /// Schedules the first renewal, once the response with this message has reached the client.
     pub(super) fn confirm(&self, of: Consuming<'_>, receipt: &Receipt) {
-        if let Some(held) = lock(&self.held).get_mut(&key(of, receipt)).filter(|held| held.pop_time == receipt.pop_time)
+        if let Some(held) = self.held.lock().get_mut(&key(of, receipt)).filter(|held| held.pop_time == receipt.pop_time)
         {
             // Apache's broker loses an ack that races with a renewal, so its first renewal comes later.
             let is_apaches = epoch_of(receipt.revive_queue) < 0;
@@ -104,12 +104,12 @@ impl Renewals {
     pub(super) fn end_attempt(&self, of: Consuming<'_>, broker_name: &str, attempt_id: &str) {
         let is_source =
             |(group, topic, broker, ..): &Key| group == of.group && topic == of.topic && broker == broker_name;
-        lock(&self.held).retain(|key, held| !(is_source(key) && held.attempt_id.as_deref() == Some(attempt_id)));
+        self.held.lock().retain(|key, held| !(is_source(key) && held.attempt_id.as_deref() == Some(attempt_id)));
     }
 
     /// Stops renewing a delivery, and returns its newest receipt.
     pub(super) fn end(&self, of: Consuming<'_>, receipt: &Receipt) -> Receipt {
-        let mut held = lock(&self.held);
+        let mut held = self.held.lock();
         let key = key(of, receipt);
         let is_renewed = held.get(&key).is_some_and(|held| held.pop_time == receipt.pop_time);
         is_renewed.then(|| held.remove(&key)).flatten().map_or_else(|| receipt.clone(), |held| held.receipt)
@@ -121,13 +121,14 @@ pub(super) async fn renew(client: &Arc<Client>) {
     let Renewals { held, added } = &client.renewals;
     let node = &client.backend.node;
     loop {
-        if lock(held).is_empty() {
+        if held.lock().is_empty() {
             added.notified().await;
         }
         node.env.clock.sleep(SCAN_INTERVAL).await;
         let now = node.now();
-        lock(held).retain(|_, held| now.since(held.received) < held.due.map_or(HELD_AFTER_LOSS_MS, |_| HELD_MS_MAX));
-        let due: Vec<Key> = lock(held)
+        held.lock().retain(|_, held| now.since(held.received) < held.due.map_or(HELD_AFTER_LOSS_MS, |_| HELD_MS_MAX));
+        let due: Vec<Key> = held
+            .lock()
             .iter()
             .filter(|(_, held)| held.due.is_some_and(|due| now >= due))
             .map(|(key, _)| key.clone())
@@ -140,7 +141,7 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     let held = &client.renewals.held;
     let of = Consuming { group: &key.0, topic: &key.1 };
     let terms = |held: &Held| (held.master.clone(), held.receipt.clone(), held.attempt_id.clone());
-    let Some((master, receipt, attempt_id)) = lock(held).get(&key).map(terms) else {
+    let Some((master, receipt, attempt_id)) = held.lock().get(&key).map(terms) else {
         return;
     };
     // A promotion moves the lease to another address.
@@ -154,14 +155,14 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     };
     // The client may have changed the invisible time meanwhile, which a renewal at Apache's broker would undo.
     let is_held = |all: &BTreeMap<Key, Held>| all.get(&key).is_some_and(|held| held.receipt == receipt);
-    if client.link(&master).await.is_err() || !is_held(&lock(held)) {
+    if client.link(&master).await.is_err() || !is_held(&held.lock()) {
         return;
     }
     let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with(LEASE_HOLDER, &client.name);
     let command = attempt_id.iter().fold(command, |command, id| command.with(ATTEMPT_ID, id));
     let renewed =
         client.forwarder().ask(&master, command, WRITE_LIMIT_MS).await.and_then(|it| new_receipt(&receipt, &it));
-    let mut all = lock(held);
+    let mut all = held.lock();
     match (is_held(&all), renewed, all.get_mut(&key)) {
         (true, Ok(receipt), Some(held)) => {
             (held.receipt, held.due) = (receipt, Some(client.backend.node.now().plus(RENEW_AFTER_MS)))
@@ -176,7 +177,7 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
 
 /// Makes the messages that the client holds at Apache's brokers and earlier releases visible in `hidden_ms`.
 pub(super) async fn release_all(client: &Arc<Client>, hidden_ms: i64) {
-    let all = std::mem::take(&mut *lock(&client.renewals.held));
+    let all = std::mem::take(&mut *client.renewals.held.lock());
     let release = |((group, topic, ..), held): (Key, Held)| async move {
         let command = Consuming { group: &group, topic: &topic }.command(&held.receipt, Some(hidden_ms));
         // If this fails, the lease expires by itself.

@@ -19,7 +19,7 @@ use super::{keys, members, places, status};
 use crate::access::{Actions, Need};
 use crate::actors::address::Stopping;
 use crate::actors::log_writer::Durability;
-use crate::actors::state::{Log, Node, QueueCache, lock};
+use crate::actors::state::{Log, Node, QueueCache};
 use crate::broker::BrokerError;
 use crate::broker::admin::statistics::Protocol;
 use crate::broker::directory::Cache;
@@ -178,7 +178,7 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
         Box::pin(members::note_half(&call.client, topic)).await?;
     }
 
-    let turn = lock(&call.connection.sending).next_turn(call.node(), topic);
+    let turn = call.connection.sending.lock().next_turn(call.node(), topic);
     let mut names = Vec::new();
     let mut pending = Vec::new();
     for message in &messages {
@@ -277,7 +277,7 @@ fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFutur
         default_topic_queue_nums: 0,
         unit_mode: false,
     };
-    let Sending { sends, waiters, topics, queues, flow, .. } = &mut *lock(&call.connection.sending);
+    let Sending { sends, waiters, topics, queues, flow, .. } = &mut *call.connection.sending.lock();
     match sends.take(
         &call.backend().writer(),
         Session { topics, queues, flow, caller: call.caller() },
@@ -320,7 +320,7 @@ async fn forward(
     let command =
         Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(&message.body[..]);
     // The forwarded copy is charged like a send to this broker.
-    let _permit = lock(&call.connection.sending).flow.acquire(message.body.len())?;
+    let _permit = call.connection.sending.lock().flow.acquire(message.body.len())?;
     let response = link.call(&call.forwarder(), command, WRITE_LIMIT_MS).await?;
     if response.ext("msgId").is_none() && response.code != response::SUCCESS {
         return Err(status::of_response(response));

@@ -17,7 +17,6 @@ use super::members::{self, TOPICS_MAX};
 use super::receive::POLL_MS_MAX;
 use super::{group_start, places, send};
 use crate::access::{SMALL_BODY_BYTES, shown};
-use crate::actors::state::lock;
 use crate::broker::lite::{LiteGroup, NEEDS_LITE_CONSUMER, refuse_lite_group};
 use crate::broker::pop::BATCH_MAX;
 use crate::env::Pass;
@@ -59,7 +58,7 @@ struct Stream(Arc<Client>, mpsc::Sender<Bytes>);
 impl Drop for Stream {
     fn drop(&mut self) {
         let Stream(client, commands) = self;
-        let was_newest = lock(&client.state).commands.take_if(|(newest, _)| newest.same_channel(commands)).is_some();
+        let was_newest = client.state.lock().commands.take_if(|(newest, _)| newest.same_channel(commands)).is_some();
         if was_newest {
             client.stream_ended.notify_one();
         }
@@ -92,7 +91,7 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
         Some(Err(Ended::Unread(unread))) => return Err(unread_status(Method::Telemetry, unread, responder)),
         Some(Err(Ended::Refused(status))) => {
             // Log the reason, since Java's SDK does not show it.
-            let pass = lock(&call.backend().grpc.refusals).pass(status.code, call.node().now());
+            let pass = call.backend().grpc.refusals.lock().pass(status.code, call.node().now());
             if let Some(Pass { held_back }) = pass {
                 let peer = client.peer;
                 let why = shown(&status.message);
@@ -119,7 +118,7 @@ async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Byt
             call.client.questions.on_reply(command);
             continue;
         };
-        lock(&call.client.state).commands = Some((commands.clone(), connection.responses.clone()));
+        call.client.state.lock().commands = Some((commands.clone(), connection.responses.clone()));
         let reply = connection.responses.with_room(false, complete(call, settings)).await.map_err(Ended::Refused)?;
         // The receiver outlives this future.
         let _ = commands.send(connection.responses.count(reply, None)).await;

@@ -1,10 +1,11 @@
 //! The open remoting connections, and the requests that actors send over them.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::access::Caller;
-use crate::actors::state::{BackCheck, Displacement, FrontEnd, lock};
+use crate::actors::state::{BackCheck, Displacement, FrontEnd};
 use crate::env::ConnectionId;
 use crate::net::{CallError, ConnectionHandle};
 use crate::ops::access::Ticket;
@@ -22,20 +23,20 @@ pub(crate) struct Connections {
 
 impl Connections {
     pub(crate) fn all(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
-        lock(&self.open)
+        self.open.lock()
     }
 
     pub(super) fn remove(&self, connection: ConnectionId) {
         self.all().remove(&connection);
-        lock(&self.heartbeats).remove(&connection);
+        self.heartbeats.lock().remove(&connection);
     }
 
     pub(super) fn note_heartbeat(&self, connection: ConnectionId, ticket: Ticket) {
-        lock(&self.heartbeats).insert(connection, ticket);
+        self.heartbeats.lock().insert(connection, ticket);
     }
 
     pub(super) fn heartbeat_of(&self, connection: ConnectionId) -> Option<Ticket> {
-        lock(&self.heartbeats).get(&connection).cloned()
+        self.heartbeats.lock().get(&connection).cloned()
     }
 
     fn push(&self, connection: ConnectionId, command: Command) -> Result<(), CallError> {
@@ -59,7 +60,7 @@ impl FrontEnd for Connections {
     }
 
     fn caller(&self, connection: ConnectionId) -> Option<Caller> {
-        lock(&self.heartbeats).get(&connection).map(|ticket| ticket.caller.clone())
+        self.heartbeats.lock().get(&connection).map(|ticket| ticket.caller.clone())
     }
 
     fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError> {

@@ -1,15 +1,15 @@
 //! Queues a connection's sends that their user's rate limit delays. Its other requests overtake them.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 
 use super::relay::held::put;
 use crate::access::Meter;
-use crate::actors::state::lock;
 use crate::broker::flow::Permit;
 use crate::env::Clock;
 use crate::frontend::callers::SEND_WAIT_MAX;
@@ -84,7 +84,7 @@ impl Paced {
     pub(super) fn poll_due(&mut self, clock: &dyn Clock, cx: &mut Context<'_>) -> Option<Vec<u8>> {
         let left = self.sends.front()?.due.saturating_sub(clock.monotonic());
         let is_due = left.is_zero()
-            || lock(self.timer.get_or_insert_with(|| Mutex::new(clock.sleep(left)))).as_mut().poll(cx).is_ready();
+            || self.timer.get_or_insert_with(|| Mutex::new(clock.sleep(left))).lock().as_mut().poll(cx).is_ready();
         if is_due { self.pop() } else { None }
     }
 }

@@ -3,13 +3,14 @@
 //! A requester connects only to the brokers that have its topics, but a replier picks any broker of the reply topic.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
 
-use crate::actors::state::{Node, lock};
+use crate::actors::state::Node;
 use crate::net::{Remote, RemoteLimits, Request};
 use crate::proto::body::TopicRouteData;
 use crate::proto::remoting::{Command, response};
@@ -60,7 +61,7 @@ impl ReplyLinks {
         let others = route.broker_datas.iter().filter(|broker| broker.broker_name != settings.config.broker_name);
         let addresses = Vec::from_iter(others.filter_map(|broker| Some(broker.broker_addrs.values().next()?.as_str())));
 
-        let mut links = lock(&self.0);
+        let mut links = self.0.lock();
         for address in &addresses {
             if !links.iter().any(|link| link.address() == *address) {
                 links.push_back(Arc::new(Remote::new(&node.env, address, LIMITS)));
@@ -72,7 +73,7 @@ impl ReplyLinks {
     }
 
     fn prefer(&self, link: Arc<Remote>) {
-        let mut links = lock(&self.0);
+        let mut links = self.0.lock();
         links.retain(|other| other.address() != link.address());
         links.push_front(link);
         links.truncate(LINKS_MAX);

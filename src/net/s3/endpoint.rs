@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::io;
 use std::path::PathBuf;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::{Either, Fuse, FusedFuture, FutureExt, select};
@@ -12,6 +12,7 @@ use http::{Request, Response};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::client::conn::http1::{Connection, SendRequest, handshake};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 
 use super::XML_BYTES_MAX;
 use crate::env::{BucketError, Env, Millis, Published, Stream};
@@ -94,7 +95,7 @@ impl Endpoint {
     }
 
     fn take_idle(&self) -> Option<Link> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         let now = self.env.clock.monotonic_ms();
         idle.retain(|(_, since)| now.since(*since) < IDLE_MS_MAX);
         idle.pop().map(|(link, _)| link)
@@ -150,7 +151,7 @@ impl Endpoint {
                 Either::Right((_, response)) => response.await?,
             }
         };
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         if !link.connection.is_terminated() && response.status().is_success() && idle.len() < IDLE_CONNECTIONS_MAX {
             idle.push((link, self.env.clock.monotonic_ms()));
         }

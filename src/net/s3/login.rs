@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use aws_credential_types::Credentials;
 use bytes::Bytes;
 use futures::future::{Either, select};
 use http::{HeaderValue, Method, Request, Uri};
+use parking_lot::{Mutex, MutexGuard};
 use serde::Deserialize;
 use time::format_description::well_known::Rfc3339;
 
@@ -169,7 +170,7 @@ impl Temporary {
     }
 
     fn issued(&self) -> MutexGuard<'_, Option<Issued>> {
-        self.issued.lock().unwrap_or_else(PoisonError::into_inner)
+        self.issued.lock()
     }
 }
 

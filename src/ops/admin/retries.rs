@@ -1,10 +1,12 @@
 //! Counts each consumer group's failed messages that wait for redelivery.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::actors::broker::delayed;
-use crate::actors::state::{Log, Node, Tables, lock};
+use crate::actors::state::{Log, Node, Tables};
 use crate::broker::delay::WaitingRetries;
 use crate::maps::CollectMap;
 use crate::proto::QueueOffset;
@@ -48,7 +50,7 @@ impl RetryCounter {
     ) -> BTreeMap<Arc<str>, u64> {
         let levels = delayed::progress(node, log, tables);
         let epoch = node.member().map(|it| it.standing().epoch());
-        let (known_epoch, retries) = &mut *lock(&self.0);
+        let (known_epoch, retries) = &mut *self.0.lock();
         if std::mem::replace(known_epoch, epoch) != epoch {
             *retries = WaitingRetries::default();
         }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::filtered::{Selection, subscription_of};
-use crate::actors::state::{Lane, lock};
+use crate::actors::state::Lane;
 use crate::broker::lite::refuse_lite_group;
 use crate::broker::send_back::failures_of;
 use crate::broker::{BrokerError, QueueKey};
@@ -44,11 +44,11 @@ impl Skip {
     pub(crate) async fn run(&self, broker: PopContext<'_>, lane: &Lane) -> Result<Skipped, BrokerError> {
         let send_backs = &broker.tables.send_backs;
         self.check(broker)?;
-        if !lock(send_backs).skipping.insert(Arc::clone(&self.group)) {
+        if !send_backs.lock().skipping.insert(Arc::clone(&self.group)) {
             return Err(BrokerError::Overload);
         }
         let skipped = self.run_alone(broker, lane).await;
-        lock(send_backs).skipping.remove(&self.group);
+        send_backs.lock().skipping.remove(&self.group);
         skipped
     }
 

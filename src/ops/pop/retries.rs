@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 use super::PopContext;
 use super::sources::Sources;
-use crate::actors::state::{Lane, Log, Node, Tables, lock, store_failure};
+use crate::actors::state::{Lane, Log, Node, Tables, store_failure};
 use crate::broker::admin::losses::Loss;
 use crate::broker::pop::BATCH_MAX;
 use crate::broker::send_back::fitted;
@@ -107,7 +107,7 @@ impl Mover {
         if queues.is_empty() || node.env.canary(Canary::RetriesStayBehind) {
             return None;
         }
-        let mut moving = lock(&tables.ledgers.moving_retries);
+        let mut moving = tables.ledgers.moving_retries.lock();
         // After a failed move, pause for `AGAIN_MS` and until the log written by then is confirmed. The retries that
         // were already copied may still wait for slaves, and each new attempt would copy them again.
         let pauses = |(at, end)| node.now().since(at) < AGAIN_MS || log.store.confirmed() < end;
@@ -131,7 +131,10 @@ impl Mover {
         while let Some(queue) = queues.iter().find(|queue| is_stranded(log, tables, group, queue)) {
             if let Err(error) = self.round(queue).await {
                 tracing::warn!(%group, topic = %queue.topic(), %error, "cannot move retries to where their group reads them; trying again later");
-                lock(&tables.ledgers.moving_retries)
+                tables
+                    .ledgers
+                    .moving_retries
+                    .lock()
                     .insert(Arc::clone(group), Some((node.now(), self.log.store.end())));
                 return;
             }
@@ -140,7 +143,7 @@ impl Mover {
             tables.ledgers.lines.wake(group);
             first.take();
         }
-        lock(&tables.ledgers.moving_retries).remove(group);
+        tables.ledgers.moving_retries.lock().remove(group);
         tables.ledgers.lines.wake(group);
     }
 

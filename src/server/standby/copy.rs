@@ -11,7 +11,7 @@ use futures::FutureExt;
 use super::folder::Folder;
 use super::{SettingsOf, StandbyFailure};
 use crate::actors::ha::{FollowState, StandbyCopy};
-use crate::actors::state::{NotApplied, lock};
+use crate::actors::state::NotApplied;
 use crate::env::Env;
 use crate::ha::standby::known::KnownGroup;
 use crate::proto::controller::Group;
@@ -106,12 +106,12 @@ impl Copy {
     /// How far the store that the broker fills has caught up since the broker started.
     fn completeness(&self) -> Completeness {
         let backend = self.broker.backend();
-        let mut freshness = lock(&self.shared.freshness);
+        let mut freshness = self.shared.freshness.lock();
         // Until the two logs are compared, this one may end in records that the master lacks.
         if backend.replication.ha.following() == FollowState::Following {
             freshness.on_log(backend.log.store.confirmed().0);
         }
-        Completeness { whole_at: freshness.whole_at(), offsets_at: lock(&self.shared.offsets).applied_at() }
+        Completeness { whole_at: freshness.whole_at(), offsets_at: self.shared.offsets.lock().applied_at() }
     }
 
     /// For a copy that the folder does not call whole yet: once its log is fsynced up to a moment at which it was, saves
@@ -135,7 +135,7 @@ impl Copy {
 
     /// Whether the master has responded to this copy's broker, which means that it has accepted the broker's settings.
     pub(super) fn has_begun(&self) -> bool {
-        lock(&self.shared.freshness).master_end().is_some()
+        self.shared.freshness.lock().master_end().is_some()
     }
 
     /// Records the copy's progress in `known`, and returns the report for the next heartbeat. Both describe the store
@@ -143,15 +143,15 @@ impl Copy {
     pub(super) fn report(&self, site: &Site, known: &mut KnownGroup) -> CopyReport {
         let own = self.completeness();
         if !self.is_replacement {
-            if known.completeness.whole_at.is_some() && lock(&self.shared.freshness).has_gap() {
+            if known.completeness.whole_at.is_some() && self.shared.freshness.lock().has_gap() {
                 known.completeness.whole_at = None;
             }
             known.completeness.whole_at = own.whole_at.or(known.completeness.whole_at);
             known.completeness.offsets_at = own.offsets_at.or(known.completeness.offsets_at);
             known.end = self.broker.backend().log.store.confirmed().0;
         }
-        let master_end = lock(&self.shared.freshness).master_end();
-        let weaker_settings = lock(&self.shared.weaker_settings).iter().map(|key| (*key).to_owned()).collect();
+        let master_end = self.shared.freshness.lock().master_end();
+        let weaker_settings = self.shared.weaker_settings.lock().iter().map(|key| (*key).to_owned()).collect();
         CopyReport {
             group: known.group.id,
             end: known.end,
@@ -173,7 +173,7 @@ impl Copy {
         }
         let clock = &site.env.clock;
         let is_lagging = own.whole_at.is_none_or(|at| clock.now().since(at) >= FAILURE_REPORT_MS);
-        let failure = lock(&self.shared.failure).clone();
+        let failure = self.shared.failure.lock().clone();
         let failure = failure.filter(|(_, at)| is_lagging && clock.monotonic_ms().since(*at) < FAILURE_REPORT_MS);
         let failure = failure.map(|(why, _)| shortened(&why));
         let replacing = format!("{LOG_GAP}, so it is kept as it is until a new one is whole");
@@ -187,7 +187,7 @@ impl Copy {
     /// The additional free bytes that a replacement store would need; `None` unless the master has deleted records that
     /// this store lacks. A replacement must not fill the disk that the other groups' copies share.
     fn missing_disk_bytes(&self, site: &Site) -> Option<u64> {
-        let log_bytes = (*lock(&self.shared.outrun_by))?;
+        let log_bytes = (*self.shared.outrun_by.lock())?;
         if self.is_replacement {
             return Some(0);
         }

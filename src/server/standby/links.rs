@@ -1,11 +1,12 @@
 //! A standby's heartbeats to the controllers of its cluster.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::actors::state::lock;
+use parking_lot::{Mutex, MutexGuard};
+
 use crate::env::{Env, Millis, spawn};
 use crate::net::{Remote, RemoteLimits};
 use crate::proto::controller::Group;
@@ -62,7 +63,7 @@ impl Links {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
+        self.state.lock()
     }
 
     /// Starts heartbeats to each controller in `addresses` that gets none yet.

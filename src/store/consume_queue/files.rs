@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{CQ_UNIT_SIZE, ConsumeQueue, EntryBlock, QueueEntry};
 use crate::env::{BoxFuture, Canaries, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
@@ -367,7 +368,7 @@ impl QueueFiles {
     }
 
     fn unsynced(&self) -> MutexGuard<'_, Unsynced> {
-        self.unsynced.lock().unwrap_or_else(PoisonError::into_inner)
+        self.unsynced.lock()
     }
 }
 

@@ -20,8 +20,10 @@ mod tail;
 mod waiters;
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 pub use entry::{CQ_UNIT_SIZE, QueueEntry};
 pub(crate) use files::{QueueFiles, check_file_sizes};
@@ -338,7 +340,7 @@ impl ConsumeQueue {
 
     fn tail(&self) -> MutexGuard<'_, Tail> {
         // Ignore poisoning: no code panics under this lock, and the tail's counters would still be consistent.
-        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tail.lock()
     }
 }
 

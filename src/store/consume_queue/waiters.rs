@@ -1,7 +1,5 @@
 //! The long polls that wait for a queue's next message.
 
-use std::sync::PoisonError;
-
 use crate::proto::QueueOffset;
 use crate::sync::{AtomicU32, Mutex, MutexGuard, Ordering, fence};
 
@@ -101,6 +99,6 @@ impl Waiters {
     }
 
     fn parked(&self) -> MutexGuard<'_, Parked> {
-        self.parked.lock().unwrap_or_else(PoisonError::into_inner)
+        self.parked.lock()
     }
 }

@@ -5,7 +5,8 @@
 //! the log.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::keys::KeyHashes;
 use crate::env::Millis;
@@ -63,7 +64,7 @@ impl Feed {
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<HashedRecord>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 

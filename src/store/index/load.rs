@@ -33,7 +33,7 @@ impl IndexService {
         let mut service = IndexService::with_state(disk, options, State::default());
         let mut report = IndexLoadReport::default();
         let loaded = service.load_files(synced_until, &mut report).map_err(|error| service.failed("load", error))?;
-        service.state = std::sync::Mutex::new(loaded);
+        service.state = parking_lot::Mutex::new(loaded);
         Ok((service, report))
     }
 

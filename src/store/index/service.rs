@@ -2,10 +2,11 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::future::BoxFuture;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::feed::{Feed, HashedRecord};
 use super::file::{IndexFile, newest_entry, walk_chain};
@@ -273,7 +274,7 @@ impl IndexService {
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
         // A panic while the lock was held left at worst an entry that a query filters out.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(super) fn failed(&self, step: &'static str, error: io::Error) -> IndexError {

@@ -14,8 +14,10 @@ mod save;
 mod table;
 mod table_file;
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 pub(crate) use ends::Ends;
 pub(super) use load::forget_table;
@@ -128,7 +130,7 @@ impl Lite {
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock()
     }
 
     /// Locks the table of lite topics to add the record at `position`. If this is the store's first record of any lite

@@ -2,7 +2,9 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::env::{BuggifySite, Disk, Env, File, FileCache, FileKey, OpenMode};
 use crate::store::error::at_path;
@@ -90,7 +92,7 @@ impl SegmentFile {
     }
 
     fn pinned(&self) -> MutexGuard<'_, Option<Arc<dyn File>>> {
-        self.pinned.lock().unwrap_or_else(PoisonError::into_inner)
+        self.pinned.lock()
     }
 }
 

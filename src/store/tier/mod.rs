@@ -24,8 +24,10 @@ pub(crate) mod restore;
 #[cfg(feature = "operations")]
 mod stand_in;
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+
+use parking_lot::{Mutex, MutexGuard, RwLock};
 
 pub(crate) use backup::Backup;
 pub(crate) use block::{Flaw, verify};
@@ -109,14 +111,14 @@ impl Tiering {
 
     /// Calls `inspect` with the catalog, under its lock. `None` if there is no catalog.
     pub(crate) fn catalog<T>(&self, inspect: impl FnOnce(&Catalog) -> T) -> Option<T> {
-        self.view.read().unwrap_or_else(PoisonError::into_inner).catalog.as_ref().map(inspect)
+        self.view.read().catalog.as_ref().map(inspect)
     }
 
     pub(crate) fn cache(&self) -> MutexGuard<'_, Cache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock()
     }
 
     fn change(&self, change: impl FnOnce(&mut View)) {
-        change(&mut self.view.write().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.view.write());
     }
 }

@@ -1,8 +1,8 @@
 //! Reads messages that have left the local log, from the cache of object storage. A read never waits: on a cache miss
 //! it fails with [`StoreError::InBucket`], and the caller downloads the block and reads again.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError};
 
 use super::BlockEntry;
 use super::block::{Flaw, unseal};
@@ -140,7 +140,7 @@ impl Store {
         inspect: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
     ) -> Result<Option<T>, StoreError> {
         let log_min = self.log.min();
-        let view = self.tier.view.read().unwrap_or_else(PoisonError::into_inner);
+        let view = self.tier.view.read();
         match &view.catalog {
             Some(catalog) if catalog.to >= log_min => Ok(inspect(catalog)),
             None if view.has_none => Ok(None),

@@ -5,7 +5,9 @@
 //! queue still has the length that it had at the snapshot's log position.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::store::consume_queue::{ConsumeQueue, QueueExtent};
 use crate::store::queue_table::QueueTable;
@@ -40,7 +42,7 @@ impl Lengths {
     }
 
     fn before(&self) -> MutexGuard<'_, BTreeMap<u32, QueueExtent>> {
-        self.before.lock().unwrap_or_else(PoisonError::into_inner)
+        self.before.lock()
     }
 }
 

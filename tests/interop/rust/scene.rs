@@ -1,13 +1,14 @@
 //! The names, clients and waits that the checks share.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{
     Action, Client, ConsumeFrom, Durability, Message, Producer, PushConsumer, PushConsumerBuilder, Received, Sent,
 };
 use metaq::env::real;
+use parking_lot::Mutex;
 
 pub const QUEUES: usize = 4;
 /// Anything a check waits for comes within this.
@@ -33,7 +34,7 @@ impl Scene {
     pub fn client(&self) -> Client {
         let nameservers = std::env::var("NAMESRV_ADDR").expect("NAMESRV_ADDR");
         let client = Client::new(&real::env(), &nameservers).unwrap();
-        self.clients.lock().unwrap().push(client.clone());
+        self.clients.lock().push(client.clone());
         client
     }
 
@@ -77,7 +78,7 @@ impl Scene {
     }
 
     pub async fn close(&self) {
-        let clients = std::mem::take(&mut *self.clients.lock().unwrap());
+        let clients = std::mem::take(&mut *self.clients.lock());
         for client in clients {
             client.close().await;
         }
@@ -90,7 +91,7 @@ pub struct Inbox(Arc<Mutex<Vec<Arc<Received>>>>);
 
 impl Inbox {
     pub fn add(&self, message: Arc<Received>) {
-        self.0.lock().unwrap().push(message);
+        self.0.lock().push(message);
     }
 
     /// Starts a consumer that accepts everything.
@@ -104,7 +105,7 @@ impl Inbox {
     }
 
     pub fn all(&self) -> Vec<Arc<Received>> {
-        self.0.lock().unwrap().clone()
+        self.0.lock().clone()
     }
 
     pub fn bodies(&self) -> Vec<String> {

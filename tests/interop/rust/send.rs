@@ -1,11 +1,12 @@
 //! The ways to send.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use metaq::client::{Action, AutoBatch, CompressionType, LocalTransaction, Message, Received};
 use metaq::env::real;
+use parking_lot::Mutex;
 
 use super::Check;
 use super::scene::{LIMIT, QUEUES, Scene, send_many, sent, until};
@@ -33,7 +34,7 @@ async fn transactions(scene: Arc<Scene>) {
     let back_checks = Arc::clone(&asked);
     let check = move |back_check: Received| {
         let commits = back_check.body == b"asked-commit";
-        back_checks.lock().unwrap().push(back_check);
+        back_checks.lock().push(back_check);
         async move { if commits { LocalTransaction::Commit } else { LocalTransaction::Rollback } }
     };
     let producer = client.producer("P_".to_owned() + &scene.group()).timeout(Duration::from_secs(20));
@@ -49,11 +50,11 @@ async fn transactions(scene: Arc<Scene>) {
         assert_eq!((done.state, done.told.is_ok()), (state, true), "{body}");
     }
     let (_consumer, inbox) = scene.consume(&topic, "*").await;
-    let bodies = || asked.lock().unwrap().iter().map(|asked| asked.body.clone()).collect::<Vec<_>>();
+    let bodies = || asked.lock().iter().map(|asked| asked.body.clone()).collect::<Vec<_>>();
     let both = || bodies().contains(&b"asked-commit".to_vec()) && bodies().contains(&b"asked-rollback".to_vec());
     until("both questions", async || both()).await;
     inbox.await_exactly(&["commit".into(), "asked-commit".into()]).await;
-    assert!(asked.lock().unwrap().iter().all(|asked| *asked.topic == *topic));
+    assert!(asked.lock().iter().all(|asked| *asked.topic == *topic));
 }
 
 /// Nothing of a delay level arrives before its time: the levels are set to 1 s, 2 s, …

@@ -1,8 +1,8 @@
 //! A master and its slaves as processes: the master is killed under load, and one of the slaves takes its place.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::client::{ConsumeFrom, Durability, Message, Producer};
@@ -10,6 +10,7 @@ use metaq::env::real;
 use metaq::proto::body::{BrokerData, ClusterInfo, HaClientRuntimeInfo, HaRuntimeInfo, to_vec};
 use metaq::proto::remoting::requests::PromoteBrokerResponse;
 use metaq::proto::remoting::{Command, Response, own_request, request, response};
+use parking_lot::Mutex;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -28,7 +29,7 @@ async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTre
             .await
             .is_ok_and(|sent| sent.durability == Durability::AsAsked)
         {
-            acknowledged.lock().unwrap().insert(body);
+            acknowledged.lock().insert(body);
         }
     }
 }
@@ -43,7 +44,7 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     let producer = Arc::new(client.producer("pg").timeout(Duration::from_secs(2)).start().unwrap());
     let acknowledged = Arc::<Mutex<BTreeSet<String>>>::default();
     let stop = Arc::<AtomicBool>::default();
-    let count = || acknowledged.lock().unwrap().len();
+    let count = || acknowledged.lock().len();
     let loads: Vec<_> =
         (0..8).map(|name| tokio::spawn(load(producer.clone(), name, acknowledged.clone(), stop.clone()))).collect();
     eventually(async || count() > 500).await;
@@ -62,7 +63,7 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
 
     let builder = client.pull_consumer("auditors").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let mut consumer = builder.start().await.unwrap();
-    let mut missing = acknowledged.lock().unwrap().clone();
+    let mut missing = acknowledged.lock().clone();
     let deadline = real::env().clock.monotonic() + LIMIT;
     while !missing.is_empty() && real::env().clock.monotonic() < deadline {
         for message in consumer.poll(Duration::from_secs(1)).await.unwrap() {

@@ -1,11 +1,12 @@
 //! Every broker of a group is restarted in turn, as for an upgrade, while clients go on.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::client::{Action, ConsumeFrom, Durability, Message, Producer};
+use parking_lot::Mutex;
 
 use super::group::Group;
 
@@ -23,7 +24,7 @@ async fn load(producer: Arc<Producer>, name: usize, sent: Arc<Mutex<BTreeSet<Str
         let body = format!("{name}-{n}");
         let answer = producer.send(Message::new("Orders", body.clone())).await.unwrap();
         assert_eq!(answer.durability, Durability::AsAsked, "{body}");
-        sent.lock().unwrap().insert(body);
+        sent.lock().insert(body);
     }
 }
 
@@ -42,7 +43,7 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let consumer = consumer
         .concurrently(move |message| {
-            heard.lock().unwrap().insert(String::from_utf8_lossy(&message.body).into_owned());
+            heard.lock().insert(String::from_utf8_lossy(&message.body).into_owned());
             async { Action::Done }
         })
         .await
@@ -53,11 +54,11 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
     let loads: Vec<_> =
         (0..4).map(|name| tokio::spawn(load(producer.clone(), name, sent.clone(), stop.clone()))).collect();
     let more = async || {
-        let before = sent.lock().unwrap().len();
-        let before_got = got.lock().unwrap().len();
+        let before = sent.lock().len();
+        let before_got = got.lock().len();
         let grown = async || {
-            let now = sent.lock().unwrap().len();
-            let now_got = got.lock().unwrap().len();
+            let now = sent.lock().len();
+            let now_got = got.lock().len();
             now >= before + 100 && now_got >= before_got + 100
         };
         eventually(grown).await;
@@ -75,7 +76,7 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
         load.await.expect("a send failed");
     }
 
-    let all = async || sent.lock().unwrap().is_subset(&got.lock().unwrap());
+    let all = async || sent.lock().is_subset(&got.lock());
     eventually(all).await;
     consumer.stop(Duration::from_secs(1)).await;
     client.close().await;

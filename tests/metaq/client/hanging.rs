@@ -1,13 +1,14 @@
 //! Servers that say nothing, queues that have moved on, and ends that must come all the same.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumer};
 use metaq::env::real;
 use metaq::proto::body::to_vec;
 use metaq::proto::remoting::{Response, response};
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, route};
@@ -88,14 +89,14 @@ async fn a_stop_ends_whatever_is_under_way() {
     let own: Arc<Mutex<Option<PushConsumer>>> = Arc::default();
     let taken = Arc::clone(&own);
     let stops_itself = member().concurrently(move |_| {
-        let consumer = taken.lock().unwrap().take();
+        let consumer = taken.lock().take();
         async move {
             consumer.expect("one message").stop(Duration::from_millis(100)).await;
             Action::Done
         }
     });
     let consumer = stops_itself.await.unwrap();
-    *own.lock().unwrap() = Some(consumer);
+    *own.lock() = Some(consumer);
     client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
     // The group's place is free once the last one has ended.
     eventually(async || member().concurrently(|_| async { Action::Done }).await.ok()).await;

@@ -1,8 +1,8 @@
 //! Options of producers and consumers: each has its effect and its range.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{Either, join_all, select};
@@ -14,6 +14,7 @@ use metaq::env::{Millis, real};
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::message::sys_flag;
 use metaq::proto::remoting::{Command, Response, request, response};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::scripted::broker;
@@ -298,14 +299,14 @@ async fn a_call_gets_so_many_messages_as_the_consumer_is_told() {
     let sizes: Arc<Mutex<Vec<usize>>> = Arc::default();
     let noted = Arc::clone(&sizes);
     let consumer = push(&client).concurrently_in_batches(4, move |batch| {
-        noted.lock().unwrap().push(batch.len());
+        noted.lock().push(batch.len());
         async { Action::Done }
     });
     let consumer = consumer.await.unwrap();
-    eventually(async || sizes.lock().unwrap().iter().sum::<usize>() == 10).await;
+    eventually(async || sizes.lock().iter().sum::<usize>() == 10).await;
     consumer.stop(LIMIT).await;
-    sizes.lock().unwrap().sort_unstable();
-    assert_eq!(*sizes.lock().unwrap(), [2, 4, 4]);
+    sizes.lock().sort_unstable();
+    assert_eq!(*sizes.lock(), [2, 4, 4]);
 }
 
 #[tokio::test]
@@ -317,13 +318,13 @@ async fn a_queue_stands_still_so_long_as_the_consumer_is_told() {
     let clock = Arc::clone(&cluster.env.clock);
     let noted = Arc::clone(&calls);
     let consumer = push(&client).suspend(150 * MS).orderly(move |_| {
-        noted.lock().unwrap().push(clock.monotonic());
+        noted.lock().push(clock.monotonic());
         async { OrderlyAction::Suspend }
     });
     let consumer = consumer.await.unwrap();
-    eventually(async || calls.lock().unwrap().len() > 2).await;
+    eventually(async || calls.lock().len() > 2).await;
     consumer.stop(LIMIT).await;
-    let calls = calls.lock().unwrap();
+    let calls = calls.lock();
     let pauses: Vec<_> = calls.windows(2).map(|pair| pair[1] - pair[0]).collect();
     assert!(pauses.iter().all(|pause| *pause >= 150 * MS) && pauses[0] < 900 * MS, "{pauses:?}");
 }

@@ -1,10 +1,11 @@
 //! Consuming in order.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{Client, Message, OrderlyAction, Received};
+use parking_lot::Mutex;
 
 use super::support::{Seen, dead_letters, lag, push, send, with_messages};
 use crate::support::{Cluster, LIMIT, eventually};
@@ -85,11 +86,11 @@ async fn a_stopped_member_leaves_no_locks() {
             let working = Arc::clone(&working);
             async move {
                 let queue = message.queue.queue_id;
-                let other = working.lock().unwrap().insert(queue, number);
+                let other = working.lock().insert(queue, number);
                 assert_eq!(other, None, "two members work on queue {queue}");
                 tokio::task::yield_now().await;
                 seen.add(&message);
-                working.lock().unwrap().remove(&queue);
+                working.lock().remove(&queue);
                 OrderlyAction::Done
             }
         };

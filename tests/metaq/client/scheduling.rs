@@ -1,10 +1,11 @@
 //! Pulls on a schedule.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{Client, MessageQueue, NextPull, ScheduledConsumer};
+use parking_lot::Mutex;
 
 use super::support::{lag, pull, send};
 use crate::support::{Cluster, LIMIT, eventually};
@@ -18,12 +19,12 @@ struct Calls(Arc<Mutex<Vec<Call>>>);
 
 impl Calls {
     fn bodies(&self) -> Vec<String> {
-        self.0.lock().unwrap().iter().flat_map(|(_, bodies)| bodies.clone()).collect()
+        self.0.lock().iter().flat_map(|(_, bodies)| bodies.clone()).collect()
     }
 
     fn note(&self, queue: MessageQueue, messages: &[Arc<metaq::client::Received>]) {
         let bodies = messages.iter().map(|message| String::from_utf8_lossy(&message.body).into_owned()).collect();
-        self.0.lock().unwrap().push((queue, bodies));
+        self.0.lock().push((queue, bodies));
     }
 }
 
@@ -39,7 +40,7 @@ async fn start(
         let next = next.clone();
         async move {
             calls.note(queue, &messages);
-            let number = calls.0.lock().unwrap().len();
+            let number = calls.0.lock().len();
             next(number)
         }
     };
@@ -61,7 +62,7 @@ async fn the_task_says_when_the_next_pull_is() {
         _ => NextPull::After(Duration::ZERO),
     });
     let consumer = consumer.await;
-    eventually(async || calls.0.lock().unwrap().len() > 6).await;
+    eventually(async || calls.0.lock().len() > 6).await;
     let bodies = |range: std::ops::Range<usize>| calls.bodies()[range].join(" ");
     assert_eq!(bodies(0..9), "m0 m1 m2 m3 m2 m3 m2 m3 m4");
     assert_eq!(calls.bodies().len(), 9, "without messages it is called with none");
@@ -71,11 +72,11 @@ async fn the_task_says_when_the_next_pull_is() {
     // Whoever waits an hour is not called before.
     let calls = Calls::default();
     let consumer = start(&client, &calls, |_| NextPull::After(Duration::from_secs(3600))).await;
-    eventually(async || !calls.0.lock().unwrap().is_empty()).await;
+    eventually(async || !calls.0.lock().is_empty()).await;
     send(&producer, "Orders", 5..6).await;
     let stopped = tokio::time::timeout(LIMIT, consumer.stop(LIMIT));
     assert!(stopped.await.is_ok(), "an hour's pause must not hold up the end");
-    assert_eq!((calls.bodies(), calls.0.lock().unwrap().len()), (vec![], 1));
+    assert_eq!((calls.bodies(), calls.0.lock().len()), (vec![], 1));
 }
 
 #[tokio::test]
@@ -98,7 +99,7 @@ async fn queues_are_called_by_who_has_them() {
     assert_eq!((bodies.len(), consumed()), (40, 40), "each once");
     let mut by_queue = BTreeMap::new();
     for (member, calls) in calls.iter().enumerate() {
-        for (queue, _) in calls.0.lock().unwrap().iter().filter(|(_, bodies)| !bodies.is_empty()) {
+        for (queue, _) in calls.0.lock().iter().filter(|(_, bodies)| !bodies.is_empty()) {
             assert_eq!(*by_queue.entry(queue.clone()).or_insert(member), member, "{queue:?} has one owner");
         }
     }

@@ -1,12 +1,13 @@
 //! Consumers of a broker that says what a test wants.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use metaq::client::{Action, Client};
 use metaq::env::real;
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::remoting::{Command, Response, request, response};
+use parking_lot::Mutex;
 
 use super::polling::poll;
 use super::support::{Seen, push};
@@ -23,11 +24,11 @@ pub async fn broker(
         }
         match command.code {
             request::HEART_BEAT => {
-                *member.lock().unwrap() = from_slice::<HeartbeatData>(&command.body).unwrap().client_id;
+                *member.lock() = from_slice::<HeartbeatData>(&command.body).unwrap().client_id;
                 Some(Response::success())
             }
             request::GET_CONSUMER_LIST_BY_GROUP => {
-                let body = format!("{{\"consumerIdList\":[\"{}\"]}}", member.lock().unwrap());
+                let body = format!("{{\"consumerIdList\":[\"{}\"]}}", member.lock());
                 Some(Response::success().with_body(body))
             }
             // Held until something comes, which is never.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use metaq::client::{Action, Message};
+use parking_lot::Mutex;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id};
 use tracing::subscriber::set_default;
@@ -38,14 +39,14 @@ impl<S: Subscriber + for<'s> LookupSpan<'s>> Layer<S> for Collected {
         let span = context.span(id).unwrap();
         let around = span.parent().and_then(|parent| Some(format!("{}: ", parent.extensions().get::<Text>()?.0)));
         text.0.insert_str(0, &around.unwrap_or_default());
-        self.0.lock().unwrap().insert(text.0.clone());
+        self.0.lock().insert(text.0.clone());
         span.extensions_mut().insert(text);
     }
 }
 
 impl Collected {
     fn has(&self, wanted: &str) -> bool {
-        self.0.lock().unwrap().iter().any(|span| span.starts_with(wanted))
+        self.0.lock().iter().any(|span| span.starts_with(wanted))
     }
 }
 
@@ -63,17 +64,17 @@ async fn a_message_leaves_spans_on_its_way() {
     let consumed = Arc::new(Mutex::new(0));
     let count = Arc::clone(&consumed);
     let listener = move |_| {
-        *count.lock().unwrap() += 1;
+        *count.lock() += 1;
         async { Action::Done }
     };
     let consumer = consumer.concurrently(listener).await.unwrap();
-    eventually(async || *consumed.lock().unwrap() == 1).await;
+    eventually(async || *consumed.lock() == 1).await;
     consumer.stop(LIMIT).await;
     for wanted in [
         r#"send group="pg" topic="Orders" messages=1: request code=310 address="127.0.0.1:"#,
         r#"rebalance group="cg": request code="#,
         r#"queue group="cg" topic="Orders" broker="broker-a" queue_id=0: request code=11 address="127.0.0.1:"#,
     ] {
-        assert!(collected.has(wanted), "{wanted} is not in {collected:#?}", collected = collected.0.lock().unwrap());
+        assert!(collected.has(wanted), "{wanted} is not in {collected:#?}", collected = collected.0.lock());
     }
 }

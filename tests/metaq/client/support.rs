@@ -1,13 +1,14 @@
 //! What the tests of consumers share. Their group is `cg`, and their topic `Orders`.
 
 use std::future::{Ready, ready};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use metaq::client::{
     Action, Client, ConsumeFrom, Message, Producer, PullConsumerBuilder, PushConsumerBuilder, Received,
 };
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::support::{Cluster, eventually};
@@ -18,11 +19,11 @@ pub struct Seen(Arc<Mutex<Vec<Arc<Received>>>>);
 
 impl Seen {
     pub fn add(&self, message: &Arc<Received>) {
-        self.0.lock().unwrap().push(Arc::clone(message));
+        self.0.lock().push(Arc::clone(message));
     }
 
     pub fn all(&self) -> Vec<Arc<Received>> {
-        self.0.lock().unwrap().clone()
+        self.0.lock().clone()
     }
 
     pub fn bodies(&self) -> Vec<String> {

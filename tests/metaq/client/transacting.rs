@@ -1,10 +1,11 @@
 //! Messages that are sent together with a local transaction.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use metaq::client::{ConsumeFrom, LocalTransaction, Message, Received, TransactionProducer};
 use metaq::proto::remoting::{Command, Response, Serialization, frame, request, response};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
@@ -21,7 +22,7 @@ async fn seen(cluster: &Cluster) -> Arc<Mutex<Vec<String>>> {
     let client = cluster.client();
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let consumer = consumer.concurrently(move |message| {
-        heard.lock().unwrap().push(String::from_utf8(message.body.clone()).unwrap());
+        heard.lock().push(String::from_utf8(message.body.clone()).unwrap());
         async { metaq::client::Action::Done }
     });
     let consumer = consumer.await.unwrap();
@@ -58,8 +59,8 @@ async fn what_the_local_transaction_says_happens() {
     let delayed = Message::new("Orders", "later").delay_level(3);
     let refusal = producer.send(delayed, |_| async { LocalTransaction::Commit }).await.unwrap_err();
     assert!(refusal.to_string().contains("cannot have a delay level"), "{refusal}");
-    eventually(async || !seen.lock().unwrap().is_empty()).await;
-    assert_eq!(*seen.lock().unwrap(), ["yes"]);
+    eventually(async || !seen.lock().is_empty()).await;
+    assert_eq!(*seen.lock(), ["yes"]);
     producer.close().await;
 }
 
@@ -83,8 +84,8 @@ async fn a_producer_is_asked_about_what_another_one_did_not_say() {
         producer.send(Message::new("Orders", "fast"), |_| async { LocalTransaction::Commit }).await.unwrap();
         producer
     };
-    eventually(async || seen.lock().unwrap().len() == 2).await;
-    assert_eq!(*seen.lock().unwrap(), ["fast", "slow"]);
+    eventually(async || seen.lock().len() == 2).await;
+    assert_eq!(*seen.lock(), ["fast", "slow"]);
     assert!(asked.load(Ordering::SeqCst) > 0);
 }
 
@@ -205,5 +206,5 @@ async fn a_producer_is_asked_before_it_has_sent_anything() {
     let crashed = cluster.broker(0).client().await;
     crashed.send("Orders", "done", &[("TRAN_MSG", "true"), ("PGROUP", "order-service")]).await;
     let _producer = producer(&cluster, LocalTransaction::Commit, Arc::default());
-    eventually(async || *seen.lock().unwrap() == ["done"]).await;
+    eventually(async || *seen.lock() == ["done"]).await;
 }

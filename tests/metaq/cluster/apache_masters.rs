@@ -1,7 +1,7 @@
 //! A slave of a master that behaves as Apache's: it sends whatever it is asked for, and only heartbeats if it does not have that.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use metaq::actors::ha::FollowState;
 use metaq::env::real;
@@ -10,6 +10,7 @@ use metaq::proto::body::{KvTable, TopicConfig, TopicConfigSerializeWrapper, to_v
 use metaq::proto::ha::plain::{DataHeader, REPORT_SIZE};
 use metaq::proto::remoting::requests::RegisterBrokerResponse;
 use metaq::proto::remoting::{Response, own_request, request};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -56,7 +57,7 @@ impl Apache {
 
     /// From now on it has this part of the log.
     fn holds(&self, oldest: usize, log: &[u8]) {
-        *self.held.lock().unwrap() = Held { oldest, log: log.to_vec() };
+        *self.held.lock() = Held { oldest, log: log.to_vec() };
         let numbers = [("commitLogMinOffset", oldest), ("commitLogMaxOffset", log.len())];
         let table = numbers.map(|(key, number)| (key.to_owned(), number.to_string()));
         let info = KvTable { table: table.into_iter().collect() };
@@ -76,7 +77,7 @@ async fn serve(mut stream: TcpStream, held: Arc<Mutex<Held>>) {
     let read = stream.read(&mut said).await.unwrap();
     let last = said[..read].as_chunks::<REPORT_SIZE>().0.last().unwrap();
     let mut at = u64::from_be_bytes(*last) as usize;
-    let Held { oldest, log } = held.lock().unwrap().clone();
+    let Held { oldest, log } = held.lock().clone();
     let header = |at: usize, size: usize| DataHeader { at: PhysicalOffset(at as u64), size: size as u32 }.encode();
     stream.write_all(&header(at, 0)).await.unwrap();
     while at >= oldest && at < log.len() {

@@ -35,7 +35,7 @@ impl Scene {
     async fn with(settings: &str, lines: &[&str]) -> Scene {
         let (env, faults) = failing_world();
         let data = TempDir::new().unwrap();
-        *faults.space.lock().unwrap() = Some(Space { total: 100 << 30, available: 90 << 30 });
+        *faults.space.lock() = Some(Space { total: 100 << 30, available: 90 << 30 });
         let settings = format!("{KEEP_NOTHING}{settings}");
         let cluster = Embedded::start(&env, data.path(), &settings).await.unwrap();
         let scene = Scene { cluster, env, settings, faults, data };
@@ -78,7 +78,7 @@ impl Scene {
     }
 
     fn fill_to(&self, percent: u64) {
-        *self.faults.space.lock().unwrap() = Some(Space { total: 100 << 30, available: (100 - percent) << 30 });
+        *self.faults.space.lock() = Some(Space { total: 100 << 30, available: (100 - percent) << 30 });
     }
 
     fn has_first_segment(&self) -> bool {

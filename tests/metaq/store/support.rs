@@ -3,8 +3,8 @@
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::env::{BoxFuture, Clock, DirEntry, Disk, Env, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
@@ -16,6 +16,7 @@ use metaq::store::{
     AppendBatch, AppendResult, Dispatcher, EntryForFilter, FlushMode, LogWriter, OpenError, Opened, Progress,
     ReadLimits, ReadOutcome, RecoveryReport, Store, StoreOptions, open,
 };
+use parking_lot::Mutex;
 
 pub const START: i64 = 1_700_000_000_000;
 pub const SEGMENT: u64 = 4096;
@@ -124,7 +125,7 @@ pub fn logged(run: impl FnOnce()) -> String {
     struct Lines(Arc<Mutex<Vec<u8>>>);
     impl io::Write for Lines {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().write(bytes)
+            self.0.lock().write(bytes)
         }
         fn flush(&mut self) -> io::Result<()> {
             Ok(())
@@ -134,7 +135,7 @@ pub fn logged(run: impl FnOnce()) -> String {
     let writer = lines.clone();
     let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(move || writer.clone()).finish();
     tracing::subscriber::with_default(subscriber, run);
-    let bytes = lines.0.lock().unwrap().clone();
+    let bytes = lines.0.lock().clone();
     String::from_utf8(bytes).unwrap()
 }
 
@@ -305,7 +306,7 @@ pub struct Faults {
     /// The log's disk holds so many segments, if this is not 0.
     pub segments_max: AtomicUsize,
     /// What the disk says of its space, in place of being half full.
-    pub space: std::sync::Mutex<Option<Space>>,
+    pub space: parking_lot::Mutex<Option<Space>>,
     /// A directory cannot be opened for its sync.
     pub no_descriptors: AtomicBool,
     /// A bad sector in the commit log.
@@ -422,7 +423,7 @@ impl Disk for TestDisk {
                 available: total.saturating_sub(self.inner.read_dir(path)?.len() as u64 * SEGMENT),
             });
         }
-        Ok(self.faults.space.lock().unwrap().unwrap_or(Space { total: 1 << 30, available: 1 << 29 }))
+        Ok(self.faults.space.lock().unwrap_or(Space { total: 1 << 30, available: 1 << 29 }))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::env::{Env, Millis, real};
@@ -16,6 +16,7 @@ use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
 use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullResponse, SendResponse};
 use metaq::proto::remoting::{Command, Head, Language, RawFrame, Response, encode_response, request, response};
+use parking_lot::Mutex;
 
 use super::{
     LIMIT, any_port, eventually, heartbeat, heartbeat_of, producer_heartbeat, pull_command, query_offset, send_command,
@@ -275,12 +276,12 @@ impl ClientService {
 
     /// What is answered from now on to requests of a code. Without it, success.
     pub fn answers(&self, code: i32, answer: Option<Response>) {
-        self.answers.lock().unwrap().insert(code, answer);
+        self.answers.lock().insert(code, answer);
     }
 
     /// The requests of a code so far.
     pub fn asked(&self, code: i32) -> Vec<Command> {
-        let asked = self.asked.lock().unwrap();
+        let asked = self.asked.lock();
         asked.iter().filter(|command| command.code == code).cloned().collect()
     }
 }
@@ -291,9 +292,9 @@ impl Service for ClientService {
     fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
 
     fn request(&self, _: &mut (), head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
-        self.asked.lock().unwrap().push(Command::decode(frame).unwrap());
+        self.asked.lock().push(Command::decode(frame).unwrap());
         if !head.is_oneway() {
-            let answer = self.answers.lock().unwrap().get(&head.code).cloned();
+            let answer = self.answers.lock().get(&head.code).cloned();
             if let Some(answer) = answer.unwrap_or_else(|| Some(Response::success())) {
                 encode_response(&mut output.bytes, frame.serialization, head.opaque, &answer);
             }

@@ -1,13 +1,14 @@
 //! Servers that answer as a test says, for what no real one can be made to do.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use metaq::env::Millis;
 use metaq::proto::body::{BrokerData, QueueData, TopicRouteData, to_vec};
 use metaq::proto::message::{NewRecord, encode_record, patch_offsets};
 use metaq::proto::remoting::{Command, Response, Serialization, encode_response, frame, request, response};
 use metaq::proto::{PhysicalOffset, QueueOffset};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -45,7 +46,7 @@ impl ScriptedServer {
                             if let Some(answer) = answer {
                                 encode_response(&mut out, Serialization::Json, command.opaque, &answer);
                             }
-                            asked.lock().unwrap().push(command);
+                            asked.lock().push(command);
                         }
                         stream.write_all(&out).await.unwrap();
                     }
@@ -81,7 +82,7 @@ impl ScriptedServer {
 
     /// What it was asked with a code.
     pub fn asked(&self, code: i32) -> Vec<Command> {
-        self.asked.lock().unwrap().iter().filter(|command| command.code == code).cloned().collect()
+        self.asked.lock().iter().filter(|command| command.code == code).cloned().collect()
     }
 }
 

@@ -1,8 +1,9 @@
 //! Settings and addresses that keep tests small, and independent of each other and of the machine.
 
 use std::net::{SocketAddr, UdpSocket};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
+
+use parking_lot::Mutex;
 
 /// No test takes a gigabyte.
 pub const SMALL_FILES: [&str; 2] = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000"];
@@ -53,7 +54,7 @@ pub fn free_port() -> u16 {
 fn owns_hundred(port: u16) -> bool {
     static OWNED: Mutex<Vec<(u16, UdpSocket)>> = Mutex::new(Vec::new());
     let first = port - port % 100;
-    let mut owned = OWNED.lock().unwrap();
+    let mut owned = OWNED.lock();
     owned.iter().any(|(held, _)| *held == first)
         || UdpSocket::bind(("127.0.0.1", first)).map(|socket| owned.push((first, socket))).is_ok()
 }

@@ -115,8 +115,7 @@ async fn an_outage_on_a_full_disk_ends_in_refused_sends_and_not_in_loss() {
     let (env, faults) = failing_world();
     s3.state().failure = Some((503, "SlowDown"));
     let settings = [&FILES.join("\n"), &site.bucket.join("\n"), "diskSpaceEnoughBytes=0", "cleanResourceInterval=100"];
-    let leave_percent =
-        |free: u64| *faults.space.lock().unwrap() = Some(Space { total: 100 << 20, available: free << 20 });
+    let leave_percent = |free: u64| *faults.space.lock() = Some(Space { total: 100 << 20, available: free << 20 });
     leave_percent(90);
     let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
     let client = client_of(&cluster).await;

@@ -23,8 +23,7 @@ fn flush(server: &Server) {
 async fn forced_cleaning_keeps_delayed_messages_and_open_transactions() {
     let site = Site::with_folder();
     let (env, faults) = failing_world();
-    let leave_percent =
-        |free: u64| *faults.space.lock().unwrap() = Some(Space { total: 100 << 20, available: free << 20 });
+    let leave_percent = |free: u64| *faults.space.lock() = Some(Space { total: 100 << 20, available: free << 20 });
     leave_percent(90);
     let quick =
         "diskSpaceEnoughBytes=0\ncleanResourceInterval=100\nflushConsumerOffsetInterval=100\nmessageDelayLevel=20s";

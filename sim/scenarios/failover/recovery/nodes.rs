@@ -5,7 +5,7 @@ use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -18,6 +18,7 @@ use metaq::config::broker::BrokerSettings;
 use metaq::env::Env;
 use metaq::server::BrokerHandle;
 use metaq::server::recovery::Recovery;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
 
 use crate::kit::operator::Operator;
@@ -70,7 +71,7 @@ impl Nodes {
     }
 
     pub fn board(&self) -> MutexGuard<'_, Board> {
-        self.board.lock().expect("no holder panics")
+        self.board.lock()
     }
 
     /// Adds a machine that is switched off.

@@ -1,13 +1,14 @@
 //! A producer, a push consumer and a POP consumer for each replica group. They follow the cluster to its new site.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::env::Millis;
 use metaq::proto::body::{ConsumeFromWhere, ConsumeType, ConsumerData, HeartbeatData};
 use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::{Command, response};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::client::Remote;
 use crate::client::peer::{number, subscriber};
@@ -71,7 +72,7 @@ impl Clients {
     }
 
     pub fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().expect("no holder panics")
+        self.book.lock()
     }
 
     /// Starts the clients of one replica group.

@@ -5,13 +5,14 @@ mod edits;
 mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, select};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
+use parking_lot::Mutex;
 use serde_json::Value;
 
 use self::edits::ROWS;
@@ -268,7 +269,7 @@ impl Steps {
     async fn change_secret(&mut self) -> Verdict {
         let value = self.next_value();
         if self.command("user update", &format!("{USER} secret-{value}")).await.is_ok() {
-            *self.valid_from.lock().expect("no holder panics") = value;
+            *self.valid_from.lock() = value;
         }
         Ok(())
     }
@@ -295,7 +296,7 @@ impl Steps {
             let mut random = hosts.world.random("probes");
             loop {
                 hosts.world.sleep(Duration::from_millis(700)).await;
-                let valid = *valid_from.lock().expect("no holder panics");
+                let valid = *valid_from.lock();
                 secrets.extend((secrets.last() != Some(&valid)).then_some(valid));
                 let Some(last_revoked) = secrets.len().checked_sub(2) else { continue };
                 let old = secrets[last_revoked.saturating_sub(random.below(2) as usize)];

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{pending, ready};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{Action, Client, ConsumeFrom, Durability, Message, OrderlyAction, Received};
 use metaq::proto::grpc::kinds::message_type;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{IN_ORDER, UNSKIPPED};
 use crate::checkers::Violation;
@@ -69,7 +70,7 @@ impl Traffic {
     }
 
     pub fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().expect("no holder panics")
+        self.book.lock()
     }
 
     fn client(&self, node: NodeId) -> Client {

@@ -1,12 +1,13 @@
 //! Clients of the library that send every kind of message and consume in every way, and what they have seen.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{join5, ready};
 use metaq::client::{Action, Client, ConsumeFrom, Durability, LocalTransaction, Message, OrderlyAction, Received};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{EMPTY, IN_ORDER, UNSKIPPED};
 use crate::checkers::Violation;
@@ -103,7 +104,7 @@ impl App {
     }
 
     pub fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().expect("no holder panics")
+        self.book.lock()
     }
 
     /// Stops the producers, and waits until every group has every message.

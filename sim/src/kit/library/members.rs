@@ -1,7 +1,7 @@
 //! Consumers that run the client library, each on a separate machine.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::channel::oneshot;
@@ -11,6 +11,7 @@ use metaq::client::{
     Action, Client, ConsumeFrom, Error, NextPull, OrderlyAction, PullConsumer, PushConsumer, Received,
     ScheduledConsumer,
 };
+use parking_lot::Mutex;
 
 use crate::checkers::{
     Violation, acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense,
@@ -222,7 +223,7 @@ pub fn consumed(world: &World, node: NodeId, message: &Received) {
 
 async fn scheduled(world: World, node: NodeId, random: Arc<Mutex<Stream>>, messages: Vec<Arc<Received>>) -> NextPull {
     let (call, pause, fails) = {
-        let mut random = random.lock().expect("no holder panics");
+        let mut random = random.lock();
         let call = if random.chance(50) { random.below(12_000) } else { random.below(30) };
         (call, Duration::from_millis(random.below(2_000)), random.chance(200))
     };
@@ -236,7 +237,7 @@ async fn scheduled(world: World, node: NodeId, random: Arc<Mutex<Stream>>, messa
 
 async fn consume_at_start(world: World, node: NodeId, random: Arc<Mutex<Stream>>, message: Arc<Received>) -> Action {
     consumed(&world, node, &message);
-    let pause = pause(&mut random.lock().expect("no holder panics"));
+    let pause = pause(&mut random.lock());
     world.sleep(pause).await;
     Action::Done
 }
@@ -254,7 +255,7 @@ async fn concurrently(
     message: Arc<Received>,
 ) -> Action {
     let (pause, fails) = {
-        let mut random = random.lock().expect("no holder panics");
+        let mut random = random.lock();
         (pause(&mut random), random.chance(failing))
     };
     world.sleep(pause).await;
@@ -292,8 +293,8 @@ impl Owners {
         Ok(Call { owners: self.clone(), number })
     }
 
-    fn table(&self) -> std::sync::MutexGuard<'_, Watched> {
-        self.0.lock().expect("no holder panics")
+    fn table(&self) -> parking_lot::MutexGuard<'_, Watched> {
+        self.0.lock()
     }
 }
 
@@ -325,7 +326,7 @@ async fn orderly(
         }
     };
     let (pause, fails) = {
-        let mut random = random.lock().expect("no holder panics");
+        let mut random = random.lock();
         // Some calls take longer than a lock lasts.
         let long = !owners.table().calm && random.chance(60);
         if long {

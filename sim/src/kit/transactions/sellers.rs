@@ -4,14 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::net::{ConnectionHandle, Output, Service, connect};
 use metaq::proto::message::record::{BodyCrc, iterate};
 use metaq::proto::remoting::requests::CheckTransactionState;
 use metaq::proto::remoting::{Command, Head, RawFrame, request, response};
+use parking_lot::Mutex;
 
 use super::halves::{Prepared, half, key, prepared, pull_given_up};
 use crate::checkers::Violation;
@@ -59,12 +60,12 @@ pub struct Database {
 impl Database {
     /// The back-checks and the first decision of a message's transaction. `wall` converts a time to the broker's clock.
     pub(crate) fn talk(&self, message: u64, wall: impl Fn(Duration) -> i64) -> Talk {
-        let (asked, told) = self.talks.lock().expect("no holder panics").get(&message).copied().unwrap_or_default();
+        let (asked, told) = self.talks.lock().get(&message).copied().unwrap_or_default();
         Talk { asked, told_at: told.map(wall) }
     }
 
     fn note(&self, message: u64, is_asked: bool, told_at: Option<Duration>) {
-        let mut talks = self.talks.lock().expect("no holder panics");
+        let mut talks = self.talks.lock();
         let (asked, told) = talks.entry(message).or_default();
         *asked += usize::from(is_asked);
         *told = told.or(told_at);
@@ -73,7 +74,7 @@ impl Database {
     /// The decision with which a producer responds to a back-check. A transaction whose process died before it ended is
     /// rolled back for good.
     fn look(&self, world: &World, message: u64) -> i32 {
-        let mut table = self.table.lock().expect("no holder panics");
+        let mut table = self.table.lock();
         let local = table.entry(message).or_insert(Local::Done(false));
         if let Local::Runs(node, incarnation) = *local {
             if world.is_alive(node) && world.incarnation(node) == incarnation {
@@ -90,7 +91,7 @@ impl Database {
 
     /// Sets a local transaction's state, unless it is already committed or rolled back. Returns the resulting state.
     fn set(&self, message: u64, local: Local) -> Local {
-        let mut table = self.table.lock().expect("no holder panics");
+        let mut table = self.table.lock();
         match table.get(&message) {
             Some(known @ Local::Done(_)) => *known,
             _ => {
@@ -158,11 +159,11 @@ impl Seller {
     /// heartbeat.
     pub fn find_brokers(&self, cluster: &Cluster) {
         let addresses = cluster.brokers.iter().map(|node| format!("{}:10911", self.world.ip(*node)));
-        *self.brokers.lock().expect("no holder panics") = addresses.collect();
+        *self.brokers.lock() = addresses.collect();
     }
 
     fn address(&self, broker: usize) -> String {
-        self.brokers.lock().expect("no holder panics")[broker].clone()
+        self.brokers.lock()[broker].clone()
     }
 
     /// Starts the producer's process, which sends `count` messages and responds to back-checks.
@@ -195,7 +196,7 @@ impl Seller {
             self.world.spawn(self.node, self.clone().sell_by_library());
             return;
         }
-        let brokers = self.brokers.lock().expect("no holder panics").len();
+        let brokers = self.brokers.lock().len();
         let connections: Vec<Connection> = (0..brokers).map(|_| Connection::default()).collect();
         for (broker, connection) in connections.iter().enumerate() {
             let seller = self.clone();
@@ -333,11 +334,11 @@ struct Connection(Arc<Mutex<Option<ConnectionHandle>>>);
 
 impl Connection {
     fn set(&self, handle: Option<ConnectionHandle>) {
-        *self.0.lock().expect("no holder panics") = handle;
+        *self.0.lock() = handle;
     }
 
     fn get(&self) -> Option<ConnectionHandle> {
-        self.0.lock().expect("no holder panics").clone().filter(|handle| !handle.is_closed())
+        self.0.lock().clone().filter(|handle| !handle.is_closed())
     }
 }
 

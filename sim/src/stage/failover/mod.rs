@@ -8,12 +8,13 @@ mod standby;
 mod terms;
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::actors::failover::{FailoverStatus, Phase};
 use metaq::proto::controller::Group;
+use parking_lot::{Mutex, MutexGuard};
 
 use self::checkers::{LIVELY, Watch};
 use self::machines::Machines;
@@ -139,7 +140,7 @@ impl Stage {
 
     /// The configuration of the machines. A change takes effect at a machine's next start.
     pub fn machines(&self) -> MutexGuard<'_, Machines> {
-        self.failover.machines.lock().unwrap_or_else(PoisonError::into_inner)
+        self.failover.machines.lock()
     }
 
     /// Waits until each replica group has a master, and every running member is either an electable member of the
@@ -215,6 +216,6 @@ impl Stage {
     }
 
     pub(crate) fn watch(&self) -> MutexGuard<'_, Watch> {
-        self.failover.watch.lock().unwrap_or_else(PoisonError::into_inner)
+        self.failover.watch.lock()
     }
 }

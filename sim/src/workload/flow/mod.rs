@@ -12,11 +12,12 @@ mod receiver;
 mod transactions;
 
 use std::future::Future;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, try_join};
 use metaq::proto::body::SubscriptionGroupConfig;
+use parking_lot::{Mutex, MutexGuard};
 
 use self::book::Book;
 use super::pop::seen::{Seen, Terms};
@@ -136,7 +137,7 @@ pub(super) async fn run(stage: &Stage, flow: Flow) -> Verdict {
 
 impl App {
     fn shared(&self) -> MutexGuard<'_, Shared> {
-        self.shared.lock().expect("no holder panics")
+        self.shared.lock()
     }
 
     fn is_over(&self) -> bool {

@@ -12,10 +12,11 @@ pub(crate) mod read_back;
 mod rows;
 mod table;
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::ensure;
+use parking_lot::{Mutex, MutexGuard};
 
 use self::client::Client;
 pub(crate) use self::client::IN_TIME;
@@ -159,7 +160,7 @@ impl Modelled for Run {
 
 impl Run {
     fn shared(&self) -> MutexGuard<'_, Shared> {
-        self.shared.lock().expect("no holder panics")
+        self.shared.lock()
     }
 
     /// The indexes of the brokers that steps address: all but a spare.

@@ -2,11 +2,13 @@
 //! It also supplies the topics' retention times, and runs the tasks that accompany each retention pass, such as
 //! expiring idle lite topics.
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
 
 use super::open_letters::add_open;
 use crate::actors::broker::transaction_checker::add_undecided;
-use crate::actors::state::{Log, Node, Tables, UnreadLite, lite, lock};
+use crate::actors::state::{Log, Node, Tables, UnreadLite, lite};
 use crate::broker::role::Role;
 use crate::maps::CollectMap;
 use crate::proto::message::DelayLevels;
@@ -61,7 +63,7 @@ impl Promises for BrokerPromises {
         if self.role.is_slave() {
             return Vec::new();
         }
-        lock(&self.unread_lite).holds(&self.tables, store, below.0, is_decisive)
+        self.unread_lite.lock().holds(&self.tables, store, below.0, is_decisive)
     }
 
     fn parked(&self) -> Result<Parked, StoreError> {

@@ -9,7 +9,6 @@ use futures::future::select;
 use super::Parts;
 use crate::actors::broker::members::responds;
 use crate::actors::failover::{Phase, Standing};
-use crate::actors::state::lock;
 use crate::broker::table_copy::HOLD_MS;
 use crate::env::{Canary, Millis};
 use crate::ha::member::reach::Reach;
@@ -65,7 +64,7 @@ async fn last_worked(parts: &Parts, standing: &Standing, known: Millis, timeout_
         return known;
     };
     // Check both ports of the master: requests and replication use different ones, and either can be blocked alone.
-    let responded = *lock(&parts.failover.master_responded);
+    let responded = *parts.failover.master_responded.lock();
     let is_polling = responded.is_some_and(|at| node.now().since(at) < HOLD_MS + timeout_ms / 2);
     let heard = ha.heard_master().filter(|_| is_polling).map_or(known, |heard| heard.max(known));
     match node.now().since(heard) >= timeout_ms / 2 && responds(&node.env, &master.address).await {

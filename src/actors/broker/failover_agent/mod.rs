@@ -32,7 +32,7 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::failover::Failover;
 use crate::actors::ha::{FollowState, SettingsCopy};
 use crate::actors::state::options::checked_retention_policy;
-use crate::actors::state::{Log, Node, Replication, Tables, lock};
+use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::role::MASTER_ID;
 use crate::env::spawn;
 use crate::ha::member::Member;
@@ -216,7 +216,7 @@ impl Agent {
             self.on(Event::FitnessMeasured(of_store.max(of_speed).max(self.certificate.fitness(&node)))).await;
         }
         self.on(Event::Tick(self.parts.facts())).await;
-        *lock(&failover.succession) = self.member.succession();
+        *failover.succession.lock() = self.member.succession();
         self.wait_log.note(&self.member, &failover, node.now());
         self.on(Event::HeartbeatDue(self.parts.facts())).await;
     }
@@ -241,7 +241,7 @@ impl Parts {
             settings: &node.settings(),
             standing: failover.standing(),
             record: file.record().clone(),
-            succession: *lock(&failover.succession),
+            succession: *failover.succession.lock(),
             address: node.route_address(),
             ha_address: node.route_ha_address(),
             configured_id: failover.configured_id,

@@ -19,10 +19,11 @@ mod request;
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::FutureExt;
+use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
@@ -31,7 +32,7 @@ use self::request::{Notice, Refused, reach, register_on, report_fenced, unregist
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
-use crate::actors::state::{Node, Tables, lock};
+use crate::actors::state::{Node, Tables};
 use crate::env::{Clock, LogLimit, Millis, Pinned, only_name, spawn};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
@@ -458,7 +459,7 @@ impl State {
         let change = self.change;
         spawn(async move {
             let failed = |connection, error: anyhow::Error| {
-                let is_new = || std::mem::replace(&mut *lock(&refusal), error.to_string()) != error.to_string();
+                let is_new = || std::mem::replace(&mut *refusal.lock(), error.to_string()) != error.to_string();
                 match error.is::<Refused>() && (is_new() || !was_failing) {
                     true => tracing::warn!(nameserver = address, "a registration was {error}"),
                     false => {

@@ -2,13 +2,13 @@
 //!
 //! The check runs on each new connection, because a broker with another store may have taken the master's address.
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use parking_lot::Mutex;
 
 use crate::actors::ha::{FollowState, HaState};
-use crate::actors::locking::lock;
 use crate::env::{Canary, Retry};
 use crate::net::{ConnectionHandle, OwnedConnection, Remote, RemoteLimits};
 use crate::proto::body::{HaRuntimeInfo, from_slice};
@@ -41,10 +41,10 @@ impl MasterConnection {
     /// Returns the connection, and whether it is new. A new one must first pass the check for a common log history.
     pub(super) async fn open(&self) -> Result<(Arc<OwnedConnection>, bool)> {
         let connection = self.remote.connection().await.map_err(anyhow::Error::msg)?;
-        let is_new = !lock(&self.checked).ptr_eq(&Arc::downgrade(&connection));
+        let is_new = !self.checked.lock().ptr_eq(&Arc::downgrade(&connection));
         if is_new {
             check_history(&self.ha, &connection).await.inspect_err(|_| self.close())?;
-            *lock(&self.checked) = Arc::downgrade(&connection);
+            *self.checked.lock() = Arc::downgrade(&connection);
         }
         Ok((connection, is_new))
     }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::broker::BrokerError;
 use crate::broker::admin::facts::TimerFacts;
@@ -56,7 +57,7 @@ impl TimerStatus {
     /// before it reads the last recalls.
     pub fn begin(&self, second: DueSecond) {
         self.frontier.fetch_max(second.0, Ordering::SeqCst);
-        let mut recalls = self.recalls.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recalls = self.recalls.lock();
         while recalls.first_entry().is_some_and(|first| *first.key() <= second.0) {
             recalls.pop_first();
         }
@@ -69,7 +70,7 @@ impl TimerStatus {
 
     /// Counts a recall of a message due in `second`. Returns `false` if that second has too many.
     pub fn admit_recall(&self, second: DueSecond) -> bool {
-        let mut recalls = self.recalls.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recalls = self.recalls.lock();
         let count = recalls.entry(second.0).or_default();
         let admitted = *count < RECALLS_PER_SECOND_MAX;
         *count += u32::from(admitted);
@@ -83,7 +84,7 @@ impl TimerStatus {
 
     /// Adds the recall counts per second that were recovered from the timer log.
     pub fn set_recalls(&self, known: impl Iterator<Item = (i64, u32)>) {
-        self.recalls.lock().unwrap_or_else(PoisonError::into_inner).extend(known);
+        self.recalls.lock().extend(known);
     }
 
     /// Publishes the timer's progress. `first` is the earliest due second of a pending message.

@@ -15,10 +15,11 @@ mod given_up;
 pub(crate) mod resumed;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
@@ -27,7 +28,7 @@ use super::restore::{self, Unmoved};
 use crate::actors::address::{Address, Stopping};
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::offloaded::Offloaded;
-use crate::actors::state::{Log, Node, Peers, QueueCache, Tables, lock, store_failure};
+use crate::actors::state::{Log, Node, Peers, QueueCache, Tables, store_failure};
 use crate::broker::BrokerError;
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{Decision, HalfLedger, OP_PROPERTIES, OP_TAG, Place, Progress, op_body};
@@ -129,7 +130,7 @@ impl HalfMessages {
 
     /// The number of open transactions by topic, and the offset in the half queue from which on they are not counted.
     pub(crate) fn by_topic(&self) -> (BTreeMap<Arc<str>, usize>, QueueOffset) {
-        lock(&self.by_topic).clone()
+        self.by_topic.lock().clone()
     }
 
     /// Checks that another half message may be stored, given that the half queue ends at `max`.
@@ -145,21 +146,21 @@ impl HalfMessages {
 
     /// Records that a producer has responded to the back-check of `half`, and does not know the outcome yet.
     pub(crate) fn on_answered(&self, half: QueueOffset) {
-        let mut answered = lock(&self.answered);
+        let mut answered = self.answered.lock();
         if answered.len() <= self.open.load(Ordering::Relaxed) {
             answered.insert(half);
         }
     }
 
     fn take_answered(&self) -> BTreeSet<QueueOffset> {
-        std::mem::take(&mut lock(&self.answered))
+        std::mem::take(&mut self.answered.lock())
     }
 
     fn publish(&self, ledger: &HalfLedger) {
         self.open.store(ledger.open(), Ordering::Relaxed);
         self.overdue.store(ledger.overdue(), Ordering::Relaxed);
         self.next.store(ledger.next().0, Ordering::Relaxed);
-        *lock(&self.by_topic) = (ledger.by_topic().clone(), ledger.next());
+        *self.by_topic.lock() = (ledger.by_topic().clone(), ledger.next());
     }
 }
 

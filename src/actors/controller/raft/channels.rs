@@ -2,13 +2,13 @@
 //! [`Published`].
 
 use std::future::Future;
-use std::sync::RwLockReadGuard;
 
 use openraft_rt::watch::{RecvError, SendError as WatchSendError};
 use openraft_rt::{
     Mpsc, MpscReceiver, MpscSender, MpscWeakSender, Oneshot, OneshotSender, SendError, TryRecvError, Watch,
     WatchReceiver, WatchSender,
 };
+use parking_lot::RwLockReadGuard;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::env::{Published, Subscriber};

@@ -5,8 +5,9 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 use super::formats::{Ballot, Image, Place, Record, is_sequence};
@@ -91,7 +92,7 @@ impl Files {
 
     /// The state in memory. A change is durable after the next [`Files::save`].
     pub(super) fn state(&self) -> MutexGuard<'_, Saved> {
-        self.saved.lock().unwrap_or_else(PoisonError::into_inner)
+        self.saved.lock()
     }
 
     /// Saves the state so that it survives a power cut.

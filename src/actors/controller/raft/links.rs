@@ -1,8 +1,10 @@
 //! One connection to each other controller, opened when it is needed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::formats::{Call, Envelope, Hello, Reply, WIRE_VERSION};
 use crate::config::keys::shown;
@@ -28,7 +30,7 @@ impl Links {
     }
 
     fn links(&self) -> MutexGuard<'_, BTreeMap<String, Arc<Remote>>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
+        self.links.lock()
     }
 
     /// Closes the connections to the addresses for which `is_needed` is false.

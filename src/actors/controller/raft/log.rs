@@ -3,17 +3,17 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::RangeBounds;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::select;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogState, RaftLogReader};
+use parking_lot::Mutex;
 
 use super::Types;
 use super::files::Files;
 use super::formats::{RaftEntry, RaftLogId, RaftVote, Record};
-use crate::actors::locking::lock;
 use crate::env::{Clock, spawn};
 
 /// How long a leader waits for its own fsync before it sends an entry. The other voters can commit it without the
@@ -40,7 +40,7 @@ impl Log {
     /// Saves the state, and reports the outcome for each append that this covers.
     async fn save(&self) -> io::Result<()> {
         let _saving = self.saving.lock().await;
-        let covered = std::mem::take(&mut *lock(&self.unsaved));
+        let covered = std::mem::take(&mut *self.unsaved.lock());
         let saved = self.files.save().await;
         for flushed in covered {
             flushed
@@ -101,8 +101,8 @@ impl RaftLogStorage<Types> for Log {
         I::IntoIter: Send,
     {
         self.files.state().records.extend(entries.into_iter().map(Record::from));
-        lock(&self.unsaved).push(flushed);
-        let is_backed_up = lock(&self.unsaved).len() >= UNSAVED_MAX;
+        self.unsaved.lock().push(flushed);
+        let is_backed_up = self.unsaved.lock().len() >= UNSAVED_MAX;
         if !self.is_leader() || is_backed_up {
             return self.save().await;
         }

@@ -1,11 +1,12 @@
 //! openraft's state machine: the groups, in memory, and their snapshot in [`Files`].
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{RaftSnapshotBuilder, Snapshot};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::files::Files;
 use super::formats::{Content, Image, RaftLogId, RaftMembership, RaftMeta, RaftSnapshot, Record};
@@ -27,7 +28,7 @@ impl Machine {
     }
 
     pub(super) fn image(&self) -> MutexGuard<'_, Image> {
-        self.image.lock().unwrap_or_else(PoisonError::into_inner)
+        self.image.lock()
     }
 
     fn apply_one(&self, Record { place, content }: Record) -> Result<(), Refusal> {

@@ -26,12 +26,13 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, join, join_all, select};
 use openraft::ReadPolicy;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
@@ -190,7 +191,7 @@ impl Consensus {
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Arc<Voter>>> {
-        self.voter.lock().unwrap_or_else(PoisonError::into_inner)
+        self.voter.lock()
     }
 
     fn voter(&self) -> Option<Arc<Voter>> {

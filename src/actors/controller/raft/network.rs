@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
@@ -13,13 +13,13 @@ use openraft::raft::{
     VoteRequest, VoteResponse,
 };
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::Types;
 use super::files::Files;
 use super::formats::{Call, Image, Message, RaftSnapshot, RaftVote, Reply};
 use super::links::{CALL_LIMIT, Links, UNEXPECTED};
 use super::peers::{Peers, REVERTED};
-use crate::actors::locking::lock;
 use crate::env::{Canaries, Canary};
 
 /// The timeout of requests that wait for an fsync at the receiver.
@@ -49,7 +49,7 @@ pub(super) struct Peer {
 
 impl Peer {
     fn peers(&self) -> MutexGuard<'_, Peers> {
-        lock(&self.network.peers)
+        self.network.peers.lock()
     }
 
     async fn send(&self, message: Message, limit: Duration) -> Result<Reply, Unreachable<Types>> {

@@ -2,8 +2,10 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::links::Links;
 use super::{Founding, Observation, Observer, Setup};
@@ -68,7 +70,7 @@ impl Site {
     }
 
     pub(super) fn founding(&self) -> MutexGuard<'_, Founding> {
-        self.founding.lock().unwrap_or_else(PoisonError::into_inner)
+        self.founding.lock()
     }
 
     pub(super) fn is_founding(&self) -> bool {
@@ -76,7 +78,7 @@ impl Site {
     }
 
     fn troubles(&self) -> MutexGuard<'_, Trouble> {
-        self.trouble.lock().unwrap_or_else(PoisonError::into_inner)
+        self.trouble.lock()
     }
 
     pub(super) fn trouble(&self) -> Option<String> {

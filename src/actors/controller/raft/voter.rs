@@ -2,12 +2,13 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
 use openraft::{Config, Raft, RaftMetrics, SnapshotPolicy};
 use openraft_rt::WatchReceiver;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use super::files::Files;
@@ -20,7 +21,6 @@ use super::runtime::Moment;
 use super::serve::text;
 use super::site::Site;
 use super::{Observation, Types};
-use crate::actors::locking::lock;
 use crate::env::{Retry, Threshold};
 
 /// A controller that has not responded for this long counts as absent.
@@ -116,11 +116,11 @@ impl Voter {
     }
 
     pub(super) fn peers(&self) -> MutexGuard<'_, Peers> {
-        lock(&self.peers)
+        self.peers.lock()
     }
 
     pub(super) fn notes(&self) -> MutexGuard<'_, Notes> {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.notes.lock()
     }
 
     fn metrics<T>(&self, read: impl FnOnce(&RaftMetrics<Types>) -> T) -> T {

@@ -5,15 +5,15 @@
 
 use std::collections::BTreeSet;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{Either, select};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Quorum;
-use crate::actors::locking::lock;
 use crate::env::Published;
 use crate::ha::in_sync::{InSyncSet, MasterLog};
 use crate::proto::controller::{Alter, Group};
@@ -44,7 +44,7 @@ pub(super) struct Elected {
 
 impl Elected {
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut InSyncSet) -> T) -> Option<T> {
-        lock(&self.set).as_mut().map(work)
+        self.set.lock().as_mut().map(work)
     }
 
     fn confirm_tables(&self) {
@@ -112,7 +112,7 @@ impl Quorum {
     pub(crate) fn lead(&self, own: u64, group: Arc<Group>) {
         let Some(elected) = self.0.elected.get() else { return };
         let set = InSyncSet::new(own, group, self.0.store.end().0, elected.lag_ms_max, self.0.env.canaries());
-        *lock(&elected.set) = Some(set);
+        *elected.set.lock() = Some(set);
         elected.tables.send_modify(|known| *known = Some(0));
         elected.confirm_tables();
         self.wake_writer();
@@ -121,7 +121,7 @@ impl Quorum {
     /// Gives up the in-sync set. From now on this broker confirms no record and no change of a table as a master.
     pub(crate) fn resign(&self) {
         let Some(elected) = self.0.elected.get() else { return };
-        *lock(&elected.set) = None;
+        *elected.set.lock() = None;
         elected.tables.send_modify(|known| *known = None);
     }
 

@@ -4,8 +4,9 @@
 mod elected;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::{Mutex, MutexGuard};
 use ractor::ActorRef;
 
 use self::elected::Elected;
@@ -243,7 +244,7 @@ impl Quorum {
     }
 
     fn replicas(&self) -> MutexGuard<'_, Replicas> {
-        self.0.replicas.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.replicas.lock()
     }
 
     fn now(&self) -> Millis {

@@ -7,7 +7,6 @@ use bytes::Bytes;
 
 use super::Tier;
 use super::reader::name_of;
-use crate::actors::state::lock;
 use crate::env::spawn;
 use crate::proto::tier::LogRange;
 use crate::store::ConsumeQueue;
@@ -30,8 +29,8 @@ impl Tier {
         };
         let Some((offsets, bytes)) = block.map(|block| (block.offsets(), block.size())) else { return };
         let now = self.env.clock.monotonic_ms();
-        let window = lock(&self.reads.readers).on_begun(queue.serial(), offsets.clone(), bytes, cache_bytes, now);
-        let mut running = lock(&self.reads.reading_ahead);
+        let window = self.reads.readers.lock().on_begun(queue.serial(), offsets.clone(), bytes, cache_bytes, now);
+        let mut running = self.reads.reading_ahead.lock();
         if running.len() >= TASKS_MAX || !running.insert(queue.serial()) {
             return;
         }
@@ -40,7 +39,7 @@ impl Tier {
         spawn(async move {
             // Ignore an error: the reader gets it when it reaches that block.
             let _ = tier.fill_window(&queue, offsets.end, window).await;
-            lock(&tier.reads.reading_ahead).remove(&queue.serial());
+            tier.reads.reading_ahead.lock().remove(&queue.serial());
         });
     }
 
@@ -86,7 +85,7 @@ impl Tier {
         let keys = Vec::from_iter(run.iter().map(|entry| Key::Block(queue.serial(), entry.end)));
         let gate = Arc::<futures::lock::Mutex<()>>::default();
         let alone = gate.try_lock_owned();
-        lock(&self.reads.fetching).extend(keys.iter().map(|key| (*key, Arc::downgrade(&gate))));
+        self.reads.fetching.lock().extend(keys.iter().map(|key| (*key, Arc::downgrade(&gate))));
         drop(gate);
         let part = run[0].place.behind(0).start..run[run.len() - 1].place.behind(0).end;
         let pack = range.pack_name(run[0].pack);
@@ -102,7 +101,7 @@ impl Tier {
                 tier.store.tier.cache().insert(key, Value::Block(Arc::new(block)));
             }
             drop((alone, permit));
-            lock(&tier.reads.fetching).retain(|_, gate| gate.strong_count() > 0);
+            tier.reads.fetching.lock().retain(|_, gate| gate.strong_count() > 0);
         });
     }
 }

@@ -5,12 +5,12 @@ mod reader;
 mod search;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
-use super::lock;
 use crate::actors::address::{Address, Stopping};
 use crate::broker::tier::Work;
 use crate::env::{Env, Millis, Retry};
@@ -182,7 +182,7 @@ impl Tier {
     }
 
     pub(crate) fn governance(&self) -> MutexGuard<'_, Governance> {
-        lock(&self.governance)
+        self.governance.lock()
     }
 
     /// Orders the retention of `topic` to be shortened at once. `None` stands for the default retention.
@@ -192,11 +192,11 @@ impl Tier {
 
     /// Locks the status, to read or change it.
     pub(crate) fn report(&self) -> MutexGuard<'_, TierStatus> {
-        lock(&self.status)
+        self.status.lock()
     }
 
     pub(crate) fn errors(&self) -> Vec<String> {
-        let mut failures = lock(&self.failures);
+        let mut failures = self.failures.lock();
         let now = self.env.clock.monotonic_ms();
         failures.retain(|concern, (_, at)| *concern < Concern::Reads || now.since(*at) < READ_FAILURE_MS);
         // Omit the retention policy's error if a job has failed too, since both have the same cause.
@@ -212,19 +212,19 @@ impl Tier {
     }
 
     pub(crate) fn read_failure(&self) -> Option<String> {
-        let failures = lock(&self.failures);
+        let failures = self.failures.lock();
         let now = self.env.clock.monotonic_ms();
         let mut recent = failures.range(Concern::Reads..).filter(|(_, (_, at))| now.since(*at) < READ_FAILURE_MS);
         recent.next().map(|(_, (what, _))| what.clone())
     }
 
     pub(crate) fn fails(&self, concern: Concern) -> bool {
-        lock(&self.failures).contains_key(&concern)
+        self.failures.lock().contains_key(&concern)
     }
 
     /// Records the current failure of `concern`, or its absence. Logs when it begins to fail, and when it works again.
     pub(crate) fn note(&self, concern: Concern, failure: Option<impl ToString>) {
-        let mut failures = lock(&self.failures);
+        let mut failures = self.failures.lock();
         match failure.map(|failure| failure.to_string()) {
             Some(error) => {
                 let was_failing = failures.insert(concern, (error.clone(), self.env.clock.monotonic_ms())).is_some();

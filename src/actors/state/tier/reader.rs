@@ -7,16 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::ops::Range;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::channel::oneshot;
 use futures::future::{Either, FutureExt, Shared, select};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::Tier;
-use crate::actors::state::{Lane, lock};
+use crate::actors::state::Lane;
 use crate::broker::tier::Readers;
 use crate::env::{Millis, spawn};
 use crate::proto::tier::{LogRange, Name, QueueName};
@@ -71,7 +72,7 @@ impl Tier {
     /// Begins to load the block that a read from `offset` on needs.
     pub(crate) fn load(self: &Arc<Self>, lane: &Lane, queue: &Arc<ConsumeQueue>, offset: u64) -> Load {
         let key = (queue.serial(), offset);
-        let mut loads = lock(&self.reads.loads);
+        let mut loads = self.reads.loads.lock();
         if let Some(load) = loads.get(&key) {
             return load.clone();
         }
@@ -79,7 +80,7 @@ impl Tier {
         let queue = Arc::clone(queue);
         let loaded = async move {
             let block = tier.block_at(&queue, offset).await;
-            lock(&tier.reads.loads).remove(&key);
+            tier.reads.loads.lock().remove(&key);
             block
         };
         match self.spawn(lane, loaded) {
@@ -132,7 +133,7 @@ impl Tier {
     /// Whether `key` is cached or being fetched. The check counts as a use of the cache entry.
     pub(super) fn is_loaded_or_loading(&self, key: Key) -> bool {
         let is_cached = self.store.tier.cache().get(key).is_some();
-        is_cached || lock(&self.reads.fetching).contains_key(&key)
+        is_cached || self.reads.fetching.lock().contains_key(&key)
     }
 
     pub(super) async fn block_at(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<Arc<Block>>, TierError> {
@@ -143,7 +144,7 @@ impl Tier {
             Some((range, blocks)) => {
                 let entry = blocks[0];
                 if !self.is_loaded_or_loading(Key::Block(queue.serial(), entry.end)) {
-                    lock(&self.reads.readers).on_missed(queue.serial(), entry.first..entry.end);
+                    self.reads.readers.lock().on_missed(queue.serial(), entry.first..entry.end);
                 }
                 let of_pack = blocks.iter().take_while(|it| it.pack == entry.pack);
                 self.block_before(queue, &range, entry, of_pack.last().map_or(entry.end, |it| it.end)).await?
@@ -244,9 +245,9 @@ impl Tier {
         queue: &ConsumeQueue,
         offset: u64,
     ) -> Result<Option<(LogRange, Vec<BlockEntry>)>, TierError> {
-        let last = lock(&self.reads.places).get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
+        let last = self.reads.places.lock().get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
         let found = self.locate(queue, offset, last.map(|(_, position, _)| position)).await?;
-        let mut places = lock(&self.reads.places);
+        let mut places = self.reads.places.lock();
         let now = self.env.clock.monotonic_ms();
         places.retain(|_, (.., at)| now.since(*at) < PLACE_MS);
         places.extend(found.iter().map(|(range, _)| (queue.serial(), (offset, range.from, now))));
@@ -311,7 +312,7 @@ impl Tier {
             return Ok(value);
         }
         let gate = {
-            let mut fetching = lock(&self.reads.fetching);
+            let mut fetching = self.reads.fetching.lock();
             let gate = fetching.get(&key).and_then(Weak::upgrade).unwrap_or_default();
             fetching.insert(key, Arc::downgrade(&gate));
             gate
@@ -327,7 +328,7 @@ impl Tier {
         };
         let fetched = fetched.await;
         drop(gate);
-        lock(&self.reads.fetching).retain(|_, gate| gate.strong_count() > 0);
+        self.reads.fetching.lock().retain(|_, gate| gate.strong_count() > 0);
         fetched
     }
 }

@@ -1,9 +1,11 @@
 //! The producers and consumers that `metaq audit run` records.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::client::{
     Action, Client, ConsumeFrom, Durability, Error, Message, MessageQueue, OrderlyAction, Producer, PushConsumer,
@@ -55,14 +57,14 @@ impl Load {
     /// A one-line summary of the sends.
     pub fn story(&self) -> String {
         let failed = self.failed.load(Ordering::Relaxed);
-        let last = self.last_failure.lock().expect("no holder panics").clone();
+        let last = self.last_failure.lock().clone();
         let last = last.map_or_else(String::new, |error| format!(", last error: {error}"));
         format!("{} messages acknowledged, {failed} sends failed{last}", self.stored.load(Ordering::Relaxed))
     }
 
     /// Whether every message whose delivery failed has been redelivered.
     pub fn came_again(&self) -> bool {
-        self.waiting.lock().expect("no holder panics").is_empty()
+        self.waiting.lock().is_empty()
     }
 
     fn record_sent(&self, sent: &[Sent]) {
@@ -73,7 +75,7 @@ impl Load {
             }
             Some(other) => self.send_failed(format!("the status was {other:?}, not SEND_OK")),
         }
-        let mut queues = self.queues.lock().expect("no holder panics");
+        let mut queues = self.queues.lock();
         if let Some(queue) = sent.first().map(|sent| &sent.queue).filter(|queue| !queues.contains(queue)) {
             queues.insert(queue.clone());
         }
@@ -81,12 +83,12 @@ impl Load {
 
     fn send_failed(&self, why: String) {
         self.failed.fetch_add(1, Ordering::Relaxed);
-        *self.last_failure.lock().expect("no holder panics") = Some(why);
+        *self.last_failure.lock() = Some(why);
     }
 
     /// Decides whether this delivery fails. A redelivery never does.
     fn fails(&self, env: &Env, message: &Received) -> bool {
-        let mut waiting = self.waiting.lock().expect("no holder panics");
+        let mut waiting = self.waiting.lock();
         if message.reconsume_times > 0 {
             waiting.remove(&message.message_id());
             return false;
@@ -107,7 +109,7 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
         let outcome = send(&env, &producer, &load).await;
         let is_clean_success = |sent: &Sent| sent.durability == Durability::AsAsked && sent.failed_attempts.is_empty();
         if !outcome.as_ref().is_ok_and(|sent| sent.iter().all(is_clean_success)) {
-            *load.troubled_at.lock().expect("no holder panics") = Some(env.clock.monotonic());
+            *load.troubled_at.lock() = Some(env.clock.monotonic());
         }
         match outcome {
             Ok(sent) => load.record_sent(&sent),

@@ -36,13 +36,13 @@ pub async fn settle(cluster: &Cluster, load: &Load, limit: Duration) -> bool {
     let done = async || {
         let Ok(lag) = cluster.admin.lag(&load.group, None).await else { return false };
         // A broker that is currently missing from the route reports no lag.
-        let missing = load.queues.lock().expect("no holder panics").iter().any(|queue| !lag.queues.contains_key(queue));
+        let missing = load.queues.lock().iter().any(|queue| !lag.queues.contains_key(queue));
         if missing || lag.total() > 0 {
             quiet_since = None;
             return false;
         }
         let now = cluster.env.clock.monotonic();
-        let troubled_at = *load.troubled_at.lock().expect("no holder panics");
+        let troubled_at = *load.troubled_at.lock();
         is_settled(now, *quiet_since.get_or_insert(now), load.came_again(), troubled_at)
     };
     cluster.until(limit, done).await || (quiet_since.is_some() && load.came_again())

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
 use futures::future::{Either, join_all, select};
+use parking_lot::Mutex;
 
 use super::load::{Load, consume, produce};
 use super::reading::{queues_used, read_topic, settle};

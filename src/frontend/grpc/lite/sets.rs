@@ -3,9 +3,10 @@
 //! Masters keep sets only in memory. So this broker remembers the set, and repeats it to a master that lacks it.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures::future::join_all;
+use parking_lot::Mutex;
 
 use super::super::acks::Consuming;
 use super::super::calls::Call;
@@ -13,7 +14,6 @@ use super::super::client::Client;
 use super::super::links::SHORT_LIMIT_MS;
 use super::super::members;
 use super::super::places::{self, Place};
-use crate::actors::state::lock;
 use crate::broker::lite::{Contact, Names};
 use crate::net::{CallError, Charge};
 use crate::ops::pop::lite::{self, Subscribe};
@@ -80,7 +80,7 @@ pub(in super::super) async fn sync(
         reach_all(call, of, &route, &masters).await?;
     }
     let behind = &call.client.lite_behind.brokers;
-    let mark_all = || lock(behind).extend(masters.iter().map(|(name, _)| (*name).clone()));
+    let mark_all = || behind.lock().extend(masters.iter().map(|(name, _)| (*name).clone()));
     let is_whole = matches!(action, LiteAction::CompleteAdd | LiteAction::CompleteRemove);
     let mut set = call.client.lite_set.lock().await;
     set.update(&call.client, of);
@@ -91,7 +91,7 @@ pub(in super::super) async fn sync(
         }
         _ => (Names::new(), names),
     };
-    let were_behind = lock(behind).clone();
+    let were_behind = behind.lock().clone();
     // Mark all masters as behind until they confirm, since the call can be cancelled.
     mark_all();
     let told = join_all(masters.iter().map(async |(name, place)| {
@@ -104,7 +104,7 @@ pub(in super::super) async fn sync(
         }
         // Clear the mark at once, so that receives at this master do not wait for a slower one.
         if is_whole || had_set && !were_behind.contains(*name) {
-            lock(behind).remove(*name);
+            behind.lock().remove(*name);
         }
         Ok(())
     }));
@@ -125,12 +125,12 @@ pub(in super::super) async fn sync(
     set.keep(charge);
     for ((name, place), told) in masters.iter().zip(told) {
         let (Some(place), Ok(())) = (place, told) else { continue };
-        let lacks_earlier = lock(behind).contains(*name);
+        let lacks_earlier = behind.lock().contains(*name);
         if lacks_earlier && set.repeat(call, of, place).await.is_ok() {
-            lock(behind).remove(*name);
+            behind.lock().remove(*name);
         }
     }
-    if lock(behind).is_empty() {
+    if behind.lock().is_empty() {
         set.added.clear();
     }
     Ok(StatusResponse { status: Some(Status::ok()) })
@@ -158,7 +158,7 @@ async fn reach_all(
         let place = place.as_ref().ok_or_else(|| no_master(name))?;
         // This empty removal creates an empty set at a master that lacks one, so the real set must be sent again.
         if !tell(call, of, place, (LiteAction::PartialRemove, None), &Names::new()).await? {
-            lock(&call.client.lite_behind.brokers).insert((*name).clone());
+            call.client.lite_behind.brokers.lock().insert((*name).clone());
         }
         Ok(())
     });
@@ -178,23 +178,23 @@ pub(in super::super) async fn catch_up(
     is_unknown: bool,
 ) -> Result<(), Status> {
     let behind = &call.client.lite_behind.brokers;
-    if !is_unknown && !lock(behind).contains(broker_name) {
+    if !is_unknown && !behind.lock().contains(broker_name) {
         return Ok(());
     }
     let mut set = call.client.lite_set.lock().await;
     // Check again: the change that held the lock may have reached this master.
-    if is_unknown || lock(behind).contains(broker_name) {
+    if is_unknown || behind.lock().contains(broker_name) {
         set.update(&call.client, of);
         crate::sometimes!("lite subscriptions were repeated to a master that lacked them");
         set.repeat(call, of, place).await?;
-        lock(behind).remove(broker_name);
+        behind.lock().remove(broker_name);
     }
     Ok(())
 }
 
 /// Notifies the client that another member of its exclusive group has taken this lite topic.
 pub(in super::super) fn displaced(client: &Client, name: &str) -> Result<(), CallError> {
-    let mut displaced = lock(&client.lite_behind.displaced);
+    let mut displaced = client.lite_behind.displaced.lock();
     if displaced.len() < DISPLACED_MAX {
         displaced.extend(inbound::lite_topic(name).ok().map(Arc::from));
     }
@@ -214,7 +214,7 @@ impl LiteSet {
     /// Removes the displaced names; call it before each use of the set. A displaced name must not go to a new master,
     /// where this client could claim it first.
     fn update(&mut self, client: &Client, Consuming { group, topic }: Consuming<'_>) {
-        for name in std::mem::take(&mut *lock(&client.lite_behind.displaced)) {
+        for name in std::mem::take(&mut *client.lite_behind.displaced.lock()) {
             self.lost.extend(self.names.take(&name));
             self.added.remove(&name);
         }
@@ -227,7 +227,7 @@ impl LiteSet {
     /// then has no new names. Such a client sends heartbeats or receives, but no settings.
     fn is_resumed(&self, client: &Client) -> bool {
         let has_received = client.receives.is_lite_group(&self.of.0);
-        let state = lock(&client.state);
+        let state = client.state.lock();
         let is_running = state.commands.is_none() && (has_received || state.membership.is_some());
         is_running && !self.is_complete && self.names.is_empty()
     }

@@ -7,7 +7,6 @@ use futures::future::select;
 use super::rules::Source;
 use super::rules::search::{Command, Event, Search, Target};
 use super::{Receive, one_master, watch, while_wanted};
-use crate::actors::state::lock;
 use crate::env::Canary;
 use crate::frontend::grpc::calls::Call;
 use crate::frontend::grpc::exchange::Responder;
@@ -39,7 +38,7 @@ pub(super) async fn receive(receive: &Receive<'_>, named: Source, responder: &mu
     let mut notifications_seen = 0;
     let mut event = Event::Began;
     loop {
-        let step = search.on(event, &mut lock(&receives.sources), clock.monotonic());
+        let step = search.on(event, &mut receives.sources.lock(), clock.monotonic());
         for target in step.watch {
             watch::start(receive, target)?;
         }

@@ -13,7 +13,6 @@ use tokio::sync::oneshot;
 use super::rules::forwarded::{self as rule, Event, Forwarded};
 use super::rules::{Source, no_message};
 use super::{Attempt, Receive, arrival, response, while_wanted};
-use crate::actors::state::lock;
 use crate::broker::pop::{HELD_AFTER_LOSS_MS, Hide};
 use crate::env::spawn;
 use crate::frontend::grpc::acks::Consuming;
@@ -65,7 +64,7 @@ pub(super) async fn attempt(
         crate::sometimes!("the attempt id of a failed forwarded receive was kept");
         let source = Source::new(pop.group, pop.topic, &master.name);
         let attempt_id = attempt_id.as_deref().unwrap_or_default();
-        lock(&client.receives.lost_attempts).note(&source, attempt_id, call.connection.peer, call.node().now());
+        client.receives.lost_attempts.lock().note(&source, attempt_id, call.connection.peer, call.node().now());
     }
     match forwarded.on(event) {
         rule::Command::Deliver(answer) => deliver(receive, master, answer, delivered, responder).await,
@@ -204,7 +203,7 @@ impl Poll {
     /// same batch by now, unless it has terminated. A master that cannot detect that keeps the message invisible.
     fn release_request(&self, of: Consuming<'_>, receipt: &Receipt) -> Command {
         let attempt_id = self.header.attempt_id.as_deref();
-        let may_repeat = self.has_clients_id && lock(&self.by.client.state).membership.is_some();
+        let may_repeat = self.has_clients_id && self.by.client.state.lock().membership.is_some();
         let hidden_ms = if may_repeat { self.header.invisible_time } else { 0 };
         of.command(receipt, Some(hidden_ms)).with(UNDELIVERED, attempt_id.unwrap_or("-"))
     }

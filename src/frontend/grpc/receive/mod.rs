@@ -14,10 +14,10 @@ mod watch;
 
 use std::future::{Future, pending, poll_fn};
 use std::pin::pin;
-use std::sync::Mutex;
 use std::task::Poll;
 
 use h2::RecvStream;
+use parking_lot::Mutex;
 
 use self::rules::lost_attempts::LostAttempts;
 use self::rules::plan::{Command, Event, Named, Plan, Planner, Scope};
@@ -31,7 +31,6 @@ use super::calls::{self, Call};
 use super::exchange::Responder;
 use super::places::{self, ConsumeKind};
 use super::{group_start, members};
-use crate::actors::state::lock;
 use crate::env::Changes;
 use crate::ops::pop::ReceiveRequest;
 use crate::proto::grpc::{ReceiveMessageRequest, Status, code};
@@ -49,11 +48,11 @@ pub(super) struct Receives {
 impl Receives {
     /// Whether `group` is known to be a lite group. If so, a receive does not depend on the broker that it names.
     pub(super) fn is_lite_group(&self, group: &str) -> bool {
-        *lock(&self.lite_group) == group
+        *self.lite_group.lock() == group
     }
 
     pub(super) fn note_lite_group(&self, group: &str) {
-        group.clone_into(&mut lock(&self.lite_group));
+        group.clone_into(&mut self.lite_group.lock());
     }
 }
 
@@ -111,7 +110,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
     }
 
     let source = Source::new(of.group, of.topic, broker_name);
-    let substitute = lock(&client.receives.lost_attempts).substitute_of(&source, request.attempt_id());
+    let substitute = client.receives.lost_attempts.lock().substitute_of(&source, request.attempt_id());
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(call.node().now()));
     let pop = ReceiveRequest {
         group: of.group,

@@ -4,7 +4,6 @@ use super::rules::attempts::{Attempts, Command, Event};
 use super::rules::no_message;
 use super::rules::search::Target;
 use super::{Attempt, Receive, forwarded, local, while_wanted};
-use crate::actors::state::lock;
 use crate::frontend::grpc::exchange::Responder;
 use crate::frontend::grpc::places::{ConsumeKind, Place};
 use crate::frontend::grpc::{group_start, lite};
@@ -24,7 +23,7 @@ pub(super) async fn receive(receive: &Receive<'_>, target: &Target, responder: &
     let mut attempts = Attempts::new(source, receive.pop.attempt_id, call.connection.peer);
     let mut event = Event::Began;
     loop {
-        let command = attempts.on(event, &mut lock(&call.client.receives.lost_attempts), call.node().now());
+        let command = attempts.on(event, &mut call.client.receives.lost_attempts.lock(), call.node().now());
         event = match command {
             Command::Repeat(id) => {
                 let pop = ReceiveRequest { wait_ms: 0, attempt_id: Some(&id), ..receive.pop.clone() };

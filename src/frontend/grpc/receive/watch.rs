@@ -8,7 +8,6 @@ use futures::future::{Either, select};
 use super::Receive;
 use super::rules::search::Target;
 use super::rules::sources::{Notification, RETRY_AFTER};
-use crate::actors::state::lock;
 use crate::broker::BrokerError;
 use crate::broker::pop::Hide;
 use crate::env::spawn;
@@ -29,7 +28,7 @@ const WATCH_BYTES: usize = 4 << 10;
 pub(super) fn start(receive: &Receive<'_>, target: Target) -> Result<(), Status> {
     let call = receive.call;
     let charge = call.backend().grpc.keep(WATCH_BYTES)?;
-    let Some(pause) = lock(&call.client.receives.sources).begin_watch(&target.source) else { return Ok(()) };
+    let Some(pause) = call.client.receives.sources.lock().begin_watch(&target.source) else { return Ok(()) };
     let watch = Watch { by: call.forwarder(), target, kind: receive.kind };
     spawn(async move {
         watch.run(pause).await;
@@ -66,7 +65,7 @@ impl Watch {
             Either::Left((notification, _)) => notification,
             Either::Right(_) => Notification::Nothing,
         };
-        lock(&client.receives.sources).on_notification(&self.target.source, notification);
+        client.receives.sources.lock().on_notification(&self.target.source, notification);
         client.receives.notifications.add();
     }
 
@@ -76,8 +75,8 @@ impl Watch {
         if group_start::tell(&self.by, self.consuming(), &source.broker_name, place).await.is_err() {
             return Notification::Unanswered;
         }
-        let has_lost = !lock(&client.receives.lost_attempts).at(source, client.backend.node.now()).is_empty();
-        let probe = lock(&client.receives.sources).probe(source, self.kind, has_lost);
+        let has_lost = !client.receives.lost_attempts.lock().at(source, client.backend.node.now()).is_empty();
+        let probe = client.receives.sources.lock().probe(source, self.kind, has_lost);
         let Some(wait_ms) = probe.wait_ms() else { return Notification::Messages };
         probe.conclude(match place {
             Place::Here => self.ask_here(wait_ms).await,

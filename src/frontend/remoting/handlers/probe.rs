@@ -7,7 +7,7 @@ use futures::future::{join, join_all};
 
 use super::{Call, json};
 use crate::actors::broker::reach::{Exchange, accepts, exchange, reaches};
-use crate::actors::state::{Node, lock};
+use crate::actors::state::Node;
 use crate::frontend::remoting::relay::Handling;
 use crate::net::tls::is_about_certificate;
 use crate::proto::body::peers::{MEMBER, OF_MASTER, OF_MEMBER, PeerRefusal, PeerReport, REPORT};
@@ -58,7 +58,7 @@ async fn report(node: &Node) -> PeerReport {
             report.stalled.push(address);
         }
     }
-    let seen = lock(&node.balancer_checks);
+    let seen = node.balancer_checks.lock();
     PeerReport { listened_ms: seen.listened_ms(node.now()), checks: seen.report(node.now()), ..report }
 }
 

@@ -14,10 +14,11 @@ mod upstream;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::task::Context;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use self::connection::MemberConnection;
@@ -28,7 +29,6 @@ use super::send::{is_one_way_send, reason_of};
 use super::service::{BrokerService, has_short_response};
 use super::stop_notice::NOTICE;
 use crate::actors::failover::{Failover, Standing};
-use crate::actors::state::lock;
 use crate::broker::admin::losses::Losses;
 use crate::env::{ConnectionId, Env, LogLimit, Pass, Retry, Subscriber, spawn};
 use crate::frontend::Backend;
@@ -111,7 +111,7 @@ impl MemberService {
     }
 
     fn replace_run(&self, run: Option<(Arc<Run>, mpsc::Sender<()>)>) -> Option<mpsc::Sender<()>> {
-        let old = std::mem::replace(&mut *lock(&self.run), run);
+        let old = std::mem::replace(&mut *self.run.lock(), run);
         self.runs.fetch_add(1, Ordering::Release);
         self.wake_all();
         let (old, left) = old?;
@@ -122,7 +122,7 @@ impl MemberService {
     /// Ends the long polls, and gives clients and relays a moment to switch to the master, if that is another member.
     /// Call it before the ports close.
     pub(crate) async fn give_notice(&self) {
-        if lock(&self.connections).is_empty() {
+        if self.connections.lock().is_empty() {
             return;
         }
         self.is_stopping.store(true, Ordering::Relaxed);
@@ -143,11 +143,11 @@ impl MemberService {
     }
 
     fn run(&self) -> Option<Arc<Run>> {
-        lock(&self.run).as_ref().map(|(run, _)| Arc::clone(run))
+        self.run.lock().as_ref().map(|(run, _)| Arc::clone(run))
     }
 
     fn wake_all(&self) {
-        for connection in lock(&self.connections).values() {
+        for connection in self.connections.lock().values() {
             connection.wake();
         }
     }
@@ -166,7 +166,7 @@ impl MemberService {
     }
 
     fn log_failure(&self, error: &std::io::Error) {
-        if let Some(Pass { held_back }) = lock(&self.logged).pass((), self.env.clock.monotonic_ms()) {
+        if let Some(Pass { held_back }) = self.logged.lock().pass((), self.env.clock.monotonic_ms()) {
             tracing::warn!(error = error.to_string(), held_back, "cannot relay a client to the master");
         }
     }
@@ -202,7 +202,7 @@ impl Service for MemberService {
     }
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> MemberConnection {
-        lock(&self.connections).insert(handle.id(), handle.clone());
+        self.connections.lock().insert(handle.id(), handle.clone());
         MemberConnection::new(self, handle, peer)
     }
 
@@ -230,7 +230,7 @@ impl Service for MemberService {
 
     fn disconnected(&self, mut connection: MemberConnection) {
         connection.refuse_held(self, Duration::MAX, &mut Vec::new());
-        lock(&self.connections).remove(&connection.local.handle.id());
+        self.connections.lock().remove(&connection.local.handle.id());
         self.relays.fetch_sub(usize::from(connection.router.is_from_relay()), Ordering::Relaxed);
         connection.local.disconnected();
     }

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::records::Record;
 use super::waiting::{TIMER_LEVEL, beginnings, queue_of};
 use crate::actors::broker::transaction_checker::HalfMessages;
-use crate::actors::state::lock;
 use crate::broker::BrokerError;
 use crate::broker::admin::waiting::DueCounts;
 use crate::env::Millis;
@@ -64,7 +65,7 @@ impl WaitingCounter {
             add_halves(&mut all, &mut reader, halves);
         }
 
-        let mut kept = lock(&self.0);
+        let mut kept = self.0.lock();
         let beginnings = beginnings(parts)?;
         let mut scan =
             kept.take().filter(|scan| scan.can_go_on(parts, &beginnings)).unwrap_or_else(|| Scan::new(parts));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use flate2::write::ZlibEncoder;
@@ -12,6 +12,7 @@ use metaq::client::{Action, ConsumeFrom, NextPull, OrderlyAction, Received, Unpa
 use metaq::env::Millis;
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{Command, Text, request};
+use parking_lot::Mutex;
 
 use crate::support::{Cluster, Ended, LIMIT, Tools, eventually, run_command_async, under_ulimit};
 
@@ -67,12 +68,12 @@ impl Seen {
         }
         self.held.fetch_sub(messages.len(), Ordering::Relaxed);
         let whole = messages.iter().filter(|message| message.body.len() == BODY_BYTES && message.body_error.is_none());
-        self.places.lock().unwrap().extend(whole.map(|message| (message.queue.queue_id, message.offset)));
+        self.places.lock().extend(whole.map(|message| (message.queue.queue_id, message.offset)));
     }
 
     /// Waits for `messages`; returns the most that were held at once.
     async fn all(&self, messages: usize) -> usize {
-        eventually(async || self.places.lock().unwrap().len() == messages).await;
+        eventually(async || self.places.lock().len() == messages).await;
         self.held_max.load(Ordering::Relaxed)
     }
 }

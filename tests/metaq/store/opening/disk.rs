@@ -2,10 +2,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use futures::future::{FutureExt, ready};
 use metaq::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+use parking_lot::Mutex;
 
 use crate::mem_disk::MemDisk;
 
@@ -35,12 +36,12 @@ pub struct Watch {
 impl Watch {
     /// The path of each descriptor that is open.
     pub fn open_files(&self) -> Vec<PathBuf> {
-        self.files.lock().unwrap().iter().filter_map(Weak::upgrade).map(|file| file.path.clone()).collect()
+        self.files.lock().iter().filter_map(Weak::upgrade).map(|file| file.path.clone()).collect()
     }
 
     fn on(&self, call: Call, path: &Path) -> io::Result<()> {
-        self.calls.lock().unwrap().push((call, path.to_owned()));
-        let failure = self.fault.lock().unwrap().as_mut().and_then(|fault| fault(call, path));
+        self.calls.lock().push((call, path.to_owned()));
+        let failure = self.fault.lock().as_mut().and_then(|fault| fault(call, path));
         failure.map_or(Ok(()), |kind| Err(kind.into()))
     }
 }
@@ -65,7 +66,7 @@ impl Disk for WatchedDisk {
         self.watch.on(Call::Open, path)?;
         let inner = self.inner.open(path, mode)?;
         let file = Arc::new(WatchedFile { inner, path: path.to_owned(), watch: Arc::clone(&self.watch) });
-        self.watch.files.lock().unwrap().push(Arc::downgrade(&file));
+        self.watch.files.lock().push(Arc::downgrade(&file));
         Ok(file)
     }
 

@@ -86,7 +86,7 @@ impl Folder {
     }
 
     pub fn try_open(&self) -> Result<Running, OpenError> {
-        self.watch.calls.lock().unwrap().clear();
+        self.watch.calls.lock().clear();
         let mut env = self.env.clone();
         env.disk = Arc::new(WatchedDisk { inner: self.disk.clone(), watch: Arc::clone(&self.watch) });
         let Opened { store, writer, dispatcher, report } = now(open(&env, self.options.clone()))?;
@@ -115,12 +115,12 @@ impl Folder {
     }
 
     pub fn fail_if(&self, fault: impl FnMut(Call, &Path) -> Option<io::ErrorKind> + Send + 'static) {
-        *self.watch.fault.lock().unwrap() = Some(Box::new(fault));
+        *self.watch.fault.lock() = Some(Box::new(fault));
     }
 
     /// Whether these calls came in this order since the last start began.
     pub fn has_seen(&self, expected: &[(Call, &str)]) -> bool {
-        let calls = self.watch.calls.lock().unwrap();
+        let calls = self.watch.calls.lock();
         let mut calls = calls.iter();
         expected.iter().all(|(call, relative)| calls.any(|made| made.0 == *call && made.1 == self.path(relative)))
     }

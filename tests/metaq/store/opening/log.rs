@@ -26,7 +26,7 @@ fn a_start_syncs_every_name_that_leads_to_its_files() {
 
     let relative = Folder::at("store");
     relative.open();
-    assert!(relative.watch.calls.lock().unwrap().contains(&(SyncDir, ".".into())));
+    assert!(relative.watch.calls.lock().contains(&(SyncDir, ".".into())));
 }
 
 /// After a failed fsync the kernel takes pages for clean, so only a new write makes the next fsync cover them.

@@ -24,7 +24,6 @@ use super::{MetadataSyncArguments, RELEASE_POLL_INTERVAL, users};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::ha::SettingsCopy;
 use crate::actors::security::Upstream;
-use crate::actors::state::lock;
 use crate::broker::Effect;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{PROGRESS_EVERY_MS, rest_ms};
@@ -135,8 +134,8 @@ impl Mirror {
         }
         *held = HeldProgress::default();
         if let Some(copy) = &self.failover.standby {
-            lock(&copy.offsets).on_master_left();
-            lock(&copy.freshness).on_master_left();
+            copy.offsets.lock().on_master_left();
+            copy.freshness.lock().on_master_left();
         }
     }
 
@@ -174,7 +173,7 @@ impl Mirror {
         let mut trouble = Trouble::default();
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
             if fetched.as_ref().err().is_none_or(|error| error.is::<Refusal>()) {
-                *lock(&self.failover.master_responded) = Some(node.now());
+                *self.failover.master_responded.lock() = Some(node.now());
             }
             let (outcome, pause) = match fetched {
                 Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
@@ -260,7 +259,7 @@ impl Mirror {
         session.question.seen = Some(marks);
         session.question.commits = commits.or(session.question.commits);
         if let Some((copy, (time, confirmed))) = self.failover.standby.as_ref().zip(moment) {
-            lock(&copy.freshness).on_tables_saved(time, confirmed);
+            copy.freshness.lock().on_tables_saved(time, confirmed);
         }
         if users::are_copied(node) {
             *node.access.upstream() = Upstream::Master(session.source.address.clone());
@@ -344,7 +343,7 @@ impl Mirror {
         }
         let time = news.moment.map(|(time, _)| time);
         if let Some(copy) = self.failover.standby.as_ref().filter(|_| offsets.is_none() && !defers_offsets) {
-            lock(&copy.offsets).on_unchanged(time);
+            copy.offsets.lock().on_unchanged(time);
         }
         // Whole offsets were fetched after these entries, so they are applied after them.
         match news.commits.filter(|_| !node.env.canary(Canary::CommitsNotCopied)).map(|commits| commits.entries) {

@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 
 use crate::actors::failover::Failover;
 use crate::actors::ha::{HaState, SettingsCopy};
-use crate::actors::state::{Node, SettingsError, Tables, lock};
+use crate::actors::state::{Node, SettingsError, Tables};
 use crate::broker::table_copy::TableChanges;
 use crate::config::promises::{self, Values};
 use crate::config::{properties, retirement, shared};
@@ -43,7 +43,7 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
     failover.promises_less.store(promises_less, Ordering::Relaxed);
     if let Some(copy) = &failover.standby {
         // A take-over starts the store again, with the saved values.
-        *lock(&copy.weaker_settings) =
+        *copy.weaker_settings.lock() =
             promises::weaker_keys(&node.settings().stored_promises, &news.promises).collect();
     }
     Ok(())

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::MetadataSyncArguments;
 use crate::actors::failover::Failover;
 use crate::actors::ha::StandbyCopy;
-use crate::actors::state::lock;
 use crate::broker::table_copy::TableChanges;
 use crate::env::Canary;
 use crate::ha::standby::held_offsets::FetchedOffsets;
@@ -16,13 +15,13 @@ use crate::store::Store;
 /// The position below which the standby's retention may delete.
 pub(super) fn pin(store: &Store, failover: &Failover, copy: &StandbyCopy, news: &TableChanges) -> u64 {
     let Some((_, master_end)) = news.moment else { return news.log_min };
-    let mut pin = lock(&copy.pin);
+    let mut pin = copy.pin.lock();
     let safe = pin.on_master(news.log_min, master_end, store.confirmed().min(store.flushed()).0);
     if safe == news.log_min || store.min().0 >= news.log_min || failover.fitness() != Fitness::Refusing {
         return safe;
     }
     // With a full disk the log would never get there.
-    lock(&copy.freshness).on_gap();
+    copy.freshness.lock().on_gap();
     pin.force(news.log_min)
 }
 
@@ -48,7 +47,7 @@ pub(super) fn hold_offsets(
         let first = || store.queue(topic, queue_id as u32).map_or(0, |queue| store.oldest(&queue).0 as i64);
         own.committed_offset(group, topic, queue_id).unwrap_or_else(first)
     };
-    let mut held = lock(&copy.offsets);
+    let mut held = copy.offsets.lock();
     held.forget(is_deleted);
     held.hold(fetched, bound)
 }
@@ -60,13 +59,13 @@ pub(super) fn release_offsets(parts: &MetadataSyncArguments, copy: &StandbyCopy)
         true => u64::MAX,
         false => log.store.confirmed().min(log.store.flushed()).0,
     };
-    let released = lock(&copy.offsets).release(safe);
+    let released = copy.offsets.lock().release(safe);
     if let Some(offsets) = released {
         let mut effects = Vec::new();
         tables.offsets().mirror(&offsets, node.now(), &mut effects);
         tables.submit(effects);
     }
-    lock(&copy.offsets).is_empty()
+    copy.offsets.lock().is_empty()
 }
 
 #[cfg(test)]
@@ -124,7 +123,7 @@ mod tests {
         let group_settings = GroupSettings::load_into(env, &mut own).unwrap();
         let failover =
             Failover::new(env, &own.settings, group_settings, Published::default(), Some(Default::default()));
-        lock(&failover.succession).on_measured(fitness, Millis(0));
+        failover.succession.lock().on_measured(fitness, Millis(0));
         failover
     }
 
@@ -146,7 +145,7 @@ mod tests {
             let done = opened.writer.start_sync().unwrap().await;
             opened.writer.finish_sync(done).unwrap();
             assert_eq!(pin(&opened.store, &failover, &copy, &news), END);
-            assert!(!lock(&copy.freshness).has_gap());
+            assert!(!copy.freshness.lock().has_gap());
         });
     }
 
@@ -159,7 +158,7 @@ mod tests {
         for (log_min, has_gap) in [(0, false), (END, true)] {
             let copy = StandbyCopy::default();
             assert_eq!(pin(&opened.store, &failover, &copy, &master_with(log_min, 2 * END)), log_min);
-            assert_eq!(lock(&copy.freshness).has_gap(), has_gap);
+            assert_eq!(copy.freshness.lock().has_gap(), has_gap);
         }
     }
 
