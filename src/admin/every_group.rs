@@ -6,11 +6,10 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{Either, join_all, select};
+use futures::future::join_all;
 
 use super::at_master::ELECTION_LIMIT;
 use super::failure::{is_transient, story};
@@ -347,10 +346,10 @@ impl Cluster {
     /// Stores the pending changes at `leader`, with a short time-out: a hung leader is replaced long before an ordinary
     /// request would time out.
     async fn store_at(&self, leader: &str, missed: &MissedChange) -> Result<()> {
-        let stored = pin!(self.admin.defer_change(leader, missed));
-        match select(stored, self.env.clock.sleep(CATCH_UP_TIMEOUT)).await {
-            Either::Left((outcome, _)) => Ok(outcome?),
-            Either::Right(_) => Err(Failure::unreachable(format!("the leader {leader} does not respond")).into()),
+        let stored = self.admin.defer_change(leader, missed);
+        match self.env.clock.timeout(CATCH_UP_TIMEOUT, stored).await {
+            Some(outcome) => Ok(outcome?),
+            None => Err(Failure::unreachable(format!("the leader {leader} does not respond")).into()),
         }
     }
 }

@@ -16,7 +16,7 @@ use super::error::Error;
 use super::instance::Shared;
 use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
-use super::timing::{Deadline, within};
+use super::timing::Deadline;
 use crate::env::{Changes, Env};
 use crate::net::{CallError, ConnectionHandle, Request, connect};
 use crate::proto::remoting::{Command, response};
@@ -216,7 +216,7 @@ impl Connections {
             |reason: &str| Error::Unreachable { address: link.address.clone(), reason: reason.to_owned() };
         let late = || unreachable(&format!("no connection within {} ms", limit.as_millis()));
         let asked_at = clock.monotonic();
-        let mut backoff = within(clock, deadline.left(clock), link.connecting.lock()).await.ok_or_else(late)?;
+        let mut backoff = clock.timeout(deadline.left(clock), link.connecting.lock()).await.ok_or_else(late)?;
         if let Some(handle) = link.live() {
             return Ok(handle);
         }

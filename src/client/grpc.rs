@@ -1,11 +1,10 @@
 //! A minimal client of the gRPC port, for tests, the simulator and `metaq bench`. It makes single calls and nothing else.
 
-use std::future::{Future, poll_fn};
-use std::pin::pin;
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::select;
 use h2::client::{ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
 use http::HeaderMap;
@@ -77,7 +76,7 @@ impl Channel {
             builder.initial_window_size(WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES);
             builder.handshake(Http2Io::of_client(stream)).await.map_err(broken)
         };
-        let (requests, connection) = within(&*env.clock, CONNECT_LIMIT, handshake).await?;
+        let (requests, connection) = env.clock.timeout(CONNECT_LIMIT, handshake).await.ok_or(GrpcError::TimedOut)??;
         let (open, closed) = oneshot::channel();
         spawn(async move { drop(select(closed, Box::pin(connection)).await) });
         let clock = Arc::clone(&env.clock);
@@ -130,7 +129,7 @@ impl Channel {
             }
             Ok(messages)
         };
-        within(&*self.clock, limit, call).await
+        self.clock.timeout(limit, call).await.ok_or(GrpcError::TimedOut)?
     }
 
     /// Opens a Telemetry stream.
@@ -172,7 +171,8 @@ impl Telemetry {
 
     /// The broker's next command; `None` if it has ended the stream without an error. The stream survives a timeout.
     pub async fn next(&mut self, limit: Duration) -> Result<Option<TelemetryCommand>, GrpcError> {
-        within(&*self.clock, limit, self.incoming.next()).await?.map(frame::decode).transpose().map_err(broken)
+        let next = self.clock.timeout(limit, self.incoming.next()).await.ok_or(GrpcError::TimedOut)??;
+        next.map(frame::decode).transpose().map_err(broken)
     }
 }
 
@@ -215,16 +215,5 @@ fn ended(trailers: &HeaderMap) -> Result<Option<Bytes>, GrpcError> {
         Ok(0) => Ok(None),
         Ok(status) => Err(GrpcError::Failed(status, text(headers::MESSAGE).to_owned())),
         Err(_) => Err(broken("the response has no grpc-status")),
-    }
-}
-
-async fn within<T>(
-    clock: &dyn Clock,
-    limit: Duration,
-    work: impl Future<Output = Result<T, GrpcError>>,
-) -> Result<T, GrpcError> {
-    match select(pin!(work), clock.sleep(limit)).await {
-        Either::Left((result, _)) => result,
-        Either::Right(_) => Err(GrpcError::TimedOut),
     }
 }

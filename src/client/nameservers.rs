@@ -11,7 +11,7 @@ use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::rules::route::{MASTER_ID, Route, TEMPLATE_TOPIC};
-use super::timing::{Deadline, within};
+use super::timing::Deadline;
 use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{BrokerData, ClusterInfo, TopicList, TopicRouteData, from_slice};
 use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
@@ -86,7 +86,7 @@ impl Shared {
             }
             let is_last = step + 1 >= in_turn.len();
             let timeout = if is_last && stale.is_none() { WAIT_AFTER_REFUSAL } else { NEXT_AFTER };
-            match within(&*self.env.clock, timeout, asked.next()).await {
+            match self.env.clock.timeout(timeout, asked.next()).await {
                 Some(Some((_, Ok(answer)))) if answer.ext(MAY_BE_STALE).is_some() => stale = stale.or(Some(answer)),
                 Some(Some((index, Ok(answer)))) => {
                     current.store(index, Ordering::Relaxed);
@@ -151,7 +151,7 @@ impl Shared {
         let mut lacking = 0;
         let mut until = Deadline::after(clock, ANSWER_LIMIT);
         let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
-        while let Some(Some((index, answer))) = within(clock, until.left(clock), asked.next()).await {
+        while let Some(Some((index, answer))) = clock.timeout(until.left(clock), asked.next()).await {
             let timeout = match answer {
                 Ok(answer) => {
                     let rank = rank_of(&answer);

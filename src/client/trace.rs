@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::instance::{Client, Shared};
 use super::message::Received;
 use super::producer::{SendError, Sent};
-use super::timing::{Deadline, within};
+use super::timing::Deadline;
 use super::{Error, Message};
 use crate::env::{Clock, spawn};
 use crate::proto::message::names::validate_topic;
@@ -92,12 +92,13 @@ impl Tracer {
     /// Waits until the queued entries have been sent, for `FLUSH_LIMIT` at most.
     pub async fn flush(&self, clock: &dyn Clock) {
         let (written, waits) = oneshot::channel();
-        within(clock, FLUSH_LIMIT, async {
-            if self.notes.send(Note::Flush(written)).await.is_ok() {
-                let _ = waits.await;
-            }
-        })
-        .await;
+        clock
+            .timeout(FLUSH_LIMIT, async {
+                if self.notes.send(Note::Flush(written)).await.is_ok() {
+                    let _ = waits.await;
+                }
+            })
+            .await;
     }
 }
 
@@ -250,7 +251,7 @@ async fn write(client: Weak<Shared>, clock: Arc<dyn Clock>, topic: String, mut n
                 Note::Flush(written) => flush = Some(written),
             }
             if flush.is_none() && !batch.is_full() {
-                next = within(&*clock, deadline.left(&*clock), notes.recv()).await.flatten();
+                next = clock.timeout(deadline.left(&*clock), notes.recv()).await.flatten();
             }
         }
         let Some(client) = client.upgrade() else { return };

@@ -1,8 +1,11 @@
 //! The [`Clock`] trait, and the timestamp type [`Millis`].
 
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use pin_project_lite::pin_project;
 
 /// A time in milliseconds: since 1970-01-01 UTC for the wall clock, or since an arbitrary start for the other clocks.
 /// It is signed, as in RocketMQ's formats.
@@ -58,5 +61,39 @@ pub trait Clock: Send + Sync + 'static {
     /// which suits a simulation, where work takes no time.
     fn yield_now(&self) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
+    }
+}
+
+impl dyn Clock {
+    /// Runs `work` for at most `limit`, counted from the first poll. Gives `None` if the limit passes first. Work that
+    /// is ready wins over a limit that has passed. To go on with late work, pin it and pass a reference.
+    pub fn timeout<F: Future>(&self, limit: Duration, work: F) -> Timeout<'_, F> {
+        Timeout { work, timer: None, clock: self, limit }
+    }
+}
+
+pin_project! {
+    /// Work with a time limit. An `async fn` would take twice the size of `work`, as its argument and pinned.
+    #[must_use = "a future does nothing unless it is awaited"]
+    pub struct Timeout<'a, F> {
+        #[pin]
+        work: F,
+        timer: Option<BoxFuture<'static, ()>>,
+        clock: &'a (dyn Clock + 'static),
+        limit: Duration,
+    }
+}
+
+impl<F: Future> Future for Timeout<'_, F> {
+    type Output = Option<F::Output>;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let this = self.project();
+        if let Poll::Ready(value) = this.work.poll(cx) {
+            return Poll::Ready(Some(value));
+        }
+        // Create the timer only now: most work is ready at once, and a timer costs more than polling it.
+        let timer = this.timer.get_or_insert_with(|| this.clock.sleep(*this.limit));
+        timer.as_mut().poll(cx).map(|()| None)
     }
 }

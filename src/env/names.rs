@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, FutureExt, Shared, select};
+use futures::future::{FutureExt, Shared};
 use parking_lot::Mutex;
 
 use super::shared_name::servers_among;
@@ -93,10 +93,8 @@ impl Env {
                 match &kept {
                     None => look_up.await,
                     Some(kept) => {
-                        match select(look_up, self.clock.sleep((began + USE_STALE_AFTER).saturating_sub(now))).await {
-                            Either::Left((outcome, _)) => outcome,
-                            Either::Right(_) => Ok(kept.clone()),
-                        }
+                        let left = (began + USE_STALE_AFTER).saturating_sub(now);
+                        self.clock.timeout(left, look_up).await.unwrap_or_else(|| Ok(kept.clone()))
                     }
                 }
             }
@@ -116,11 +114,8 @@ impl Env {
 }
 
 async fn look_up(net: Arc<dyn Net>, clock: Arc<dyn Clock>, host: String) -> Outcome {
-    let late = async { clock.sleep(LOOK_UP_LIMIT).await }.boxed();
-    let found = match select(net.resolve(&host), late).await {
-        Either::Left((found, _)) => found,
-        Either::Right(_) => Err(ErrorKind::TimedOut.into()),
-    };
+    let found = clock.timeout(LOOK_UP_LIMIT, net.resolve(&host)).await;
+    let found = found.unwrap_or_else(|| Err(ErrorKind::TimedOut.into()));
     match found {
         Ok(addresses) if addresses.is_empty() => Err((ErrorKind::NotFound, "it has no address".to_owned())),
         Ok(addresses) => Ok(addresses),

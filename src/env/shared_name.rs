@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use futures::future::{FutureExt, select};
+use futures::future::FutureExt;
 
 use super::{Canary, Env, name_and_port};
 
@@ -49,7 +49,7 @@ impl Env {
     /// Waits for the look-up that [`Env::servers_of`] needs.
     pub(crate) async fn look_up_servers(&self, list: Vec<&str>) {
         if let Some((name, _)) = only_name(&list) {
-            select(self.resolve(name).boxed(), async { self.clock.sleep(FIRST_LOOK_UP_LIMIT).await }.boxed()).await;
+            self.clock.timeout(FIRST_LOOK_UP_LIMIT, self.resolve(name).boxed()).await;
         }
     }
 }

@@ -3,7 +3,6 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{HeaderValue, SET_COOKIE};
@@ -133,20 +132,20 @@ fn find(method: &str, path: &str) -> Result<(&'static Operation, Option<String>)
 }
 
 async fn read(site: &Site, body: Incoming, len_max: usize) -> Result<Bytes, Problem> {
-    match select(Box::pin(Limited::new(body, len_max).collect()), site.env.clock.sleep(WAIT_LIMIT)).await {
-        Either::Left((Ok(body), _)) => Ok(body.to_bytes()),
-        Either::Left((Err(_), _)) => {
+    match site.env.clock.timeout(WAIT_LIMIT, Limited::new(body, len_max).collect()).await {
+        Some(Ok(body)) => Ok(body.to_bytes()),
+        Some(Err(_)) => {
             let reason = format!("the body is incomplete or larger than {} KiB", len_max >> 10);
             Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, reason))
         }
-        Either::Right(_) => Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
+        None => Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
     }
 }
 
 async fn acquire_permit(site: &Site, permits: &Arc<Semaphore>, count: u32) -> Result<OwnedSemaphorePermit, Problem> {
-    match select(Box::pin(Arc::clone(permits).acquire_many_owned(count)), site.env.clock.sleep(WAIT_LIMIT)).await {
-        Either::Left((permit, _)) => permit.map_err(|_| Problem::internal()),
-        Either::Right(_) => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
+    match site.env.clock.timeout(WAIT_LIMIT, Arc::clone(permits).acquire_many_owned(count)).await {
+        Some(permit) => permit.map_err(|_| Problem::internal()),
+        None => Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
     }
 }
 

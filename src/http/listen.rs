@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::server::conn::http1;
@@ -64,7 +63,7 @@ async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> an
     builder.timer(TokioTimer::new()).header_read_timeout(HEAD_LIMIT).max_buf_size(HEAD_BYTES_MAX).writev(true);
     let mut connection = pin!(builder.half_close(true).serve_connection(TokioIo::new(Io(stream)), service));
     for _ in 0..2 {
-        if let Either::Left((ended, _)) = select(connection.as_mut(), clock.sleep(LIFETIME)).await {
+        if let Some(ended) = clock.timeout(LIFETIME, connection.as_mut()).await {
             return Ok(ended?);
         }
         connection.as_mut().graceful_shutdown();

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use hyper::{HeaderMap, StatusCode};
 
 use super::probes_failover::{add_controller, controller_failure};
@@ -34,7 +33,7 @@ const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves t
 /// recovering a store may keep that thread busy.
 pub(super) async fn liveness(site: &Site) -> Reply {
     let is_alive = site.servers.get().is_none()
-        || matches!(select(site.runtime.spawn(async {}), site.env.clock.sleep(STALL_LIMIT)).await, Either::Left(_));
+        || site.env.clock.timeout(STALL_LIMIT, site.runtime.spawn(async {})).await.is_some();
     verdict((!is_alive).then(|| STALLED.to_owned()))
 }
 
@@ -73,10 +72,10 @@ pub(super) async fn mastership(site: &Site, balancer: Option<IpAddr>, query: Opt
         }
         Some(failure)
     });
-    verdict(match select(asked, site.env.clock.sleep(STALL_LIMIT)).await {
-        Either::Left((Ok(failure), _)) => failure,
-        Either::Left((Err(error), _)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-        Either::Left((Err(_), _)) | Either::Right(_) => Some(STALLED.to_owned()),
+    verdict(match site.env.clock.timeout(STALL_LIMIT, asked).await {
+        Some(Ok(failure)) => failure,
+        Some(Err(error)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        Some(Err(_)) | None => Some(STALLED.to_owned()),
     })
 }
 

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use futures::future::{Either, select};
-
 use super::Site;
 use crate::frontend::metrics::Report;
 use crate::proto::standby::StandbyLag;
@@ -26,9 +24,9 @@ pub(super) async fn lags(site: &Site) -> Vec<StandbyLag> {
         return status().lags;
     }
     let Some(leader) = servers.controller.as_ref().filter(|it| it.status().is_leader) else { return Vec::new() };
-    match select(Box::pin(leader.standby_lags()), site.env.clock.sleep(LIMIT)).await {
-        Either::Left((lags, _)) => lags.unwrap_or_default(),
-        Either::Right(_) => Vec::new(),
+    match site.env.clock.timeout(LIMIT, leader.standby_lags()).await {
+        Some(lags) => lags.unwrap_or_default(),
+        None => Vec::new(),
     }
 }
 

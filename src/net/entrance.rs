@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -183,10 +182,7 @@ impl Entrance {
         step: BoxFuture<'_, Result<T, EntranceError>>,
         timeout_reason: &'static str,
     ) -> Result<T, EntranceError> {
-        match select(step, self.env.clock.sleep(HANDSHAKE_LIMIT)).await {
-            Either::Left((outcome, _)) => outcome,
-            Either::Right(_) => Err(EntranceError::Refused(timeout_reason)),
-        }
+        self.env.clock.timeout(HANDSHAKE_LIMIT, step).await.unwrap_or(Err(EntranceError::Refused(timeout_reason)))
     }
 
     fn log(&self, peer: SocketAddr, error: &EntranceError) {

@@ -1,11 +1,8 @@
 //! Authorization after a request's arrival, for stored messages and for long polls whose rights may be revoked. Also
 //! applies changes of users.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-
-use futures::future::select;
 
 use super::routes::Routes;
 use crate::access::{Actions, Caller, ChangeError, Denied, Need, Rules, Table, shown};
@@ -159,7 +156,7 @@ pub(crate) async fn change_users(
             access.copied.since(reports).await;
         }
     };
-    select(pin!(copied), node.env.clock.sleep(COPY_LIMIT)).await;
+    node.env.clock.timeout(COPY_LIMIT, copied).await;
     Ok(lacking())
 }
 

@@ -251,12 +251,12 @@ impl<'a> Trials<'a> {
     }
 
     async fn outcome(&self, running: Running) -> Result<()> {
-        let ended = select(running.outcome, self.world.sleep(COMMAND_LIMIT)).await;
+        let ended = self.world.timeout(COMMAND_LIMIT, running.outcome).await;
         self.testbed.clear_terminal();
         let last_line = running.last_line.lock().clone();
         match ended {
-            Either::Left((outcome, _)) => outcome?.map(drop),
-            Either::Right(_) => bail!("it does not end, and has last printed `{last_line}`"),
+            Some(outcome) => outcome?.map(drop),
+            None => bail!("it does not end, and has last printed `{last_line}`"),
         }
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::select;
 use metaq::env::{Env, Stream};
 
 use crate::kit::pipe;
@@ -75,8 +75,8 @@ impl Balancer {
         members.retain(|member| self.is_up(*member));
         for member in members {
             let address = format!("{}:{port}", self.stage.world.ip(member));
-            let connected = select(self.env.net.connect(&address), self.env.clock.sleep(CONNECT_LIMIT)).await;
-            if let Either::Left((Ok(server), _)) = connected {
+            let connected = self.env.clock.timeout(CONNECT_LIMIT, self.env.net.connect(&address)).await;
+            if let Some(Ok(server)) = connected {
                 return Some((member, server));
             }
         }

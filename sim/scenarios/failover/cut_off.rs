@@ -258,8 +258,6 @@ pub(super) async fn within<T>(
     who: &str,
     work: impl Future<Output = T>,
 ) -> Result<T, Violation> {
-    match select(pin!(work), pin!(world.sleep(limit))).await {
-        Either::Left((done, _)) => Ok(done),
-        Either::Right(_) => Err(Violation::new(checker, format!("{who} is still stuck after {} s", limit.as_secs()))),
-    }
+    let stuck = || Violation::new(checker, format!("{who} is still stuck after {} s", limit.as_secs()));
+    world.timeout(limit, work).await.ok_or_else(stuck)
 }

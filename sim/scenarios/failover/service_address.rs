@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::{Either, select};
 use metaq::proto::body::{TopicRouteData, permission};
 
 use super::balancer::Balancer;
@@ -130,7 +129,7 @@ async fn probe(stage: Stage, balancer: Arc<Balancer>, member: NodeId) {
         let is_replaced = stage.master(0) != Some(member) && world.now() > elected + PROBE_LIMIT;
         let asked = stage.broker(member).map(|broker| world.spawn(member, broker.passes_master_probe()));
         let passes = match asked {
-            Some(asked) => matches!(select(asked, world.sleep(PROBE_LIMIT)).await, Either::Left((Ok(true), _))),
+            Some(asked) => matches!(world.timeout(PROBE_LIMIT, asked).await, Some(Ok(true))),
             None => false,
         };
         if passes && is_replaced && stage.master(0) != Some(member) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::{Either, poll_fn, select};
+use futures::future::poll_fn;
 use metaq::env::{Env, Stream};
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
@@ -121,9 +121,9 @@ async fn ask(env: Env, world: World, node: NodeId) -> Result<u64, Violation> {
                 write_number(&mut stream, sent).await?;
                 read_number(&mut stream).await
             };
-            match select(exchange.boxed(), env.clock.sleep(Duration::from_secs(2))).await {
-                Either::Left((Ok(sum), _)) if sum == sent + 1 => number += 1,
-                Either::Left((Ok(sum), _)) => {
+            match env.clock.timeout(Duration::from_secs(2), exchange.boxed()).await {
+                Some(Ok(sum)) if sum == sent + 1 => number += 1,
+                Some(Ok(sum)) => {
                     return Err(Violation::new("ping", format!("{number} + 1 was answered by {sum}")));
                 }
                 _ => break,

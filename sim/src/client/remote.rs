@@ -5,7 +5,6 @@ use std::future::poll_fn;
 use std::io;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use metaq::env::{Credentials, Env, Stream};
 use metaq::proto::remoting::{Command, Response, Serialization, encode_response, frame, request};
 
@@ -89,10 +88,8 @@ impl Remote {
         limit: Duration,
     ) -> io::Result<()> {
         let clock = self.env.clock.clone();
-        let ended = match select(Box::pin(self.exchange(requests, answers)), clock.sleep(limit)).await {
-            Either::Left((ended, _)) => ended,
-            Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
-        };
+        let ended = clock.timeout(limit, Box::pin(self.exchange(requests, answers))).await;
+        let ended = ended.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()));
         if ended.is_err() {
             self.disconnect();
         }

@@ -4,7 +4,6 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use metaq::client::grpc::{Channel, GrpcError};
 use metaq::env::{Credentials, Env};
 use metaq::proto::grpc::{Message, ReceiveMessageRequest, Rpc, StatusResponse, Time, code, frame};
@@ -108,10 +107,7 @@ impl Sdk {
         self.endpoints.rotate_left(next + 1);
         self.attempts += 1;
         let connect = pin!(Channel::connect_with(&self.env, &address, &self.name, security::client_options()));
-        match select(connect, self.world.sleep(CALL_LIMIT)).await {
-            Either::Left((connected, _)) => connected,
-            Either::Right(_) => Err(GrpcError::TimedOut),
-        }
+        self.world.timeout(CALL_LIMIT, connect).await.unwrap_or(Err(GrpcError::TimedOut))
     }
 
     /// Makes the proxy avoid the endpoint that was used last, because it has failed.

@@ -1,11 +1,10 @@
 //! Conformance checks for the network traits: listeners and TCP streams.
 
-use std::future::{Future, poll_fn};
+use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use metaq::env::{Env, Listener, Stream};
 
 use super::{Place, contracts};
@@ -58,13 +57,6 @@ async fn pair(place: &Place) -> (Box<dyn Stream>, Box<dyn Stream>, Box<dyn Liste
 
 async fn shut(stream: &mut Box<dyn Stream>) {
     poll_fn(|cx| stream.poll_shutdown(cx)).await.unwrap();
-}
-
-async fn within<T>(env: &Env, limit: Duration, future: impl Future<Output = T>) -> Option<T> {
-    match select(std::pin::pin!(future), env.clock.sleep(limit)).await {
-        Either::Left((value, _)) => Some(value),
-        Either::Right(_) => None,
-    }
 }
 
 async fn both_ways(place: Place) {
@@ -204,7 +196,7 @@ async fn shut_twice(place: Place) {
 async fn dropped(place: Place) {
     let (mut near, far, _listener) = pair(&place).await;
     drop(far);
-    assert_eq!(within(&place.client, LIMIT, read(&mut near)).await.unwrap().unwrap(), b"");
+    assert_eq!(place.client.clock.timeout(LIMIT, read(&mut near)).await.unwrap().unwrap(), b"");
 }
 
 async fn dropped_unread(place: Place) {
@@ -229,7 +221,7 @@ async fn written_into_nothing(place: Place) {
             place.client.clock.sleep(Duration::from_millis(5)).await;
         }
     };
-    let kind = within(&place.client, LIMIT, writing).await.unwrap();
+    let kind = place.client.clock.timeout(LIMIT, writing).await.unwrap();
     assert!(matches!(kind, ErrorKind::BrokenPipe | ErrorKind::ConnectionReset), "{kind}");
 }
 
@@ -238,7 +230,10 @@ async fn slow_readers(place: Place) {
     let data = vec![7; 32 << 20];
     {
         let mut writing = std::pin::pin!(write(&mut near, &data));
-        assert!(within(&place.client, Duration::from_millis(300), writing.as_mut()).await.is_none(), "it all fitted");
+        assert!(
+            place.client.clock.timeout(Duration::from_millis(300), writing.as_mut()).await.is_none(),
+            "it all fitted"
+        );
         let (sent, got) = futures::join!(writing, read_all(&mut far, data.len()));
         sent.unwrap();
         assert_eq!(got.len(), data.len());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use metaq::env::Stream;
 use metaq::proto::remoting::{Command, Serialization, frame, request};
 
-use super::tests::{PORT, connect_error, connected_test, nodes, within};
+use super::tests::{PORT, connect_error, connected_test, nodes};
 use super::{Barred, FrameFault, FrameRule, Frames, LinkSettings, Shape, Spread};
 use crate::testing::{read, read_all, simulate, write};
 
@@ -27,7 +27,7 @@ fn rule(frames: Frames, codes: &[i32], fault: FrameFault) -> FrameRule {
 async fn arrivals(stream: &mut Box<dyn Stream>, world: &crate::world::World) -> Vec<i32> {
     let mut bytes = Vec::new();
     let mut numbers = Vec::new();
-    while let Some(Ok(some)) = within(world, Duration::from_secs(5), read(stream)).await {
+    while let Some(Ok(some)) = world.timeout(Duration::from_secs(5), read(stream)).await {
         bytes.extend(some);
         while let Ok(Some(frame)) = frame::next(&bytes) {
             numbers.push(Command::decode(&frame).unwrap().opaque);
@@ -139,10 +139,10 @@ fn a_small_window_makes_writers_wait() {
     connected_test(1, async |mut p| {
         p.world.network().limit_window(p.server, Some(10));
         let writing = write(&mut p.near, &[1; 100]);
-        assert!(within(&p.world, Duration::from_secs(5), writing).await.is_none());
+        assert!(p.world.timeout(Duration::from_secs(5), writing).await.is_none());
         assert_eq!(read_all(&mut p.far, 10).await, [1; 10]);
         p.world.network().heal();
-        within(&p.world, Duration::from_secs(1), write(&mut p.near, &[2; 1_000])).await.unwrap().unwrap();
+        p.world.timeout(Duration::from_secs(1), write(&mut p.near, &[2; 1_000])).await.unwrap().unwrap();
     });
 }
 
@@ -151,7 +151,7 @@ fn a_forgotten_connection_is_half_open_on_both_sides() {
     connected_test(1, async |mut p| {
         assert_eq!(p.world.network().forget_connections(p.client, p.server), 1);
         write(&mut p.near, b"hello?").await.unwrap();
-        assert!(within(&p.world, Duration::from_secs(600), read(&mut p.far)).await.is_none(), "nobody tells it");
+        assert!(p.world.timeout(Duration::from_secs(600), read(&mut p.far)).await.is_none(), "nobody tells it");
         assert_eq!(read(&mut p.near).await.unwrap_err().kind(), io::ErrorKind::TimedOut, "who writes gives up");
         p.world.env(p.client).net.connect(PORT).await.expect("new connections are known");
     });

@@ -4,7 +4,6 @@ use std::future::poll_fn;
 use std::io;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use metaq::env::{Env, Listener, Stream};
 
 use super::LinkState;
@@ -40,18 +39,6 @@ pub(super) fn connected_test(seed: u64, test: impl AsyncFnOnce(Pair)) {
     simulate(seed, |world| async move { test(connected(world).await).await });
 }
 
-/// Returns the future's value, or `None` if it takes longer than `limit`.
-pub(super) async fn within<T>(
-    world: &World,
-    limit: Duration,
-    future: impl std::future::Future<Output = T>,
-) -> Option<T> {
-    match select(std::pin::pin!(future), world.sleep(limit)).await {
-        Either::Left((value, _)) => Some(value),
-        Either::Right(_) => None,
-    }
-}
-
 pub(super) async fn connect_error(env: &Env, address: &str) -> io::ErrorKind {
     env.net.connect(address).await.err().expect("nobody should answer").kind()
 }
@@ -78,11 +65,11 @@ fn a_write_waits_while_the_peer_does_not_read() {
     connected_test(1, async |mut p| {
         let data = vec![7; 1 << 20];
         let writing = write(&mut p.near, &data);
-        assert!(within(&p.world, Duration::from_secs(60), writing).await.is_none(), "a megabyte fitted the buffers");
+        assert!(p.world.timeout(Duration::from_secs(60), writing).await.is_none(), "a megabyte fitted the buffers");
         assert_eq!(p.world.now().as_secs(), 60, "waiting is no reason to give up");
         let got = read_all(&mut p.far, super::connection::WINDOW as usize).await;
         assert_eq!(got.len() as u64, super::connection::WINDOW);
-        within(&p.world, Duration::from_secs(1), write(&mut p.near, b"more")).await.unwrap().unwrap();
+        p.world.timeout(Duration::from_secs(1), write(&mut p.near, b"more")).await.unwrap().unwrap();
     });
 }
 
@@ -115,7 +102,7 @@ fn connecting_needs_both_directions() {
         }
         world.network().cut(client, server);
         let connecting = env.net.connect(PORT);
-        assert!(within(&world, Duration::from_secs(2), connecting).await.is_none());
+        assert!(world.timeout(Duration::from_secs(2), connecting).await.is_none());
         world.network().heal();
         env.net.connect(PORT).await.unwrap();
     });
@@ -160,7 +147,7 @@ fn unread_bytes_turn_the_farewell_into_a_reset() {
 fn a_power_cut_is_silence_until_the_machine_is_back() {
     connected_test(1, async |mut p| {
         p.world.power_cut(p.server);
-        let heard = within(&p.world, Duration::from_secs(3_000), read(&mut p.near)).await;
+        let heard = p.world.timeout(Duration::from_secs(3_000), read(&mut p.near)).await;
         assert!(heard.is_none(), "half open for ever, but {heard:?}");
         p.world.restart(p.server);
         write(&mut p.near, b"still there?").await.unwrap();
@@ -184,7 +171,7 @@ fn a_short_cut_delays_and_loses_nothing() {
     connected_test(1, async |mut p| {
         p.world.network().set_link(p.client, p.server, LinkState::Cut);
         write(&mut p.near, b"late").await.unwrap();
-        assert!(within(&p.world, Duration::from_secs(5), read(&mut p.far)).await.is_none());
+        assert!(p.world.timeout(Duration::from_secs(5), read(&mut p.far)).await.is_none());
         p.world.network().heal();
         assert_eq!(read_all(&mut p.far, 4).await, b"late");
         write(&mut p.far, b"thanks").await.unwrap();
@@ -207,9 +194,9 @@ fn a_clog_holds_and_releases_at_once() {
     connected_test(1, async |mut p| {
         p.world.network().set_link(p.client, p.server, LinkState::Clogged);
         write(&mut p.near, b"held").await.unwrap();
-        assert!(within(&p.world, Duration::from_secs(10), read(&mut p.far)).await.is_none());
+        assert!(p.world.timeout(Duration::from_secs(10), read(&mut p.far)).await.is_none());
         p.world.network().heal();
-        let got = within(&p.world, Duration::from_millis(100), read_all(&mut p.far, 4)).await;
+        let got = p.world.timeout(Duration::from_millis(100), read_all(&mut p.far, 4)).await;
         assert_eq!(got.unwrap(), b"held");
     });
 }
@@ -219,7 +206,7 @@ fn a_farewell_into_a_cut_is_heard_after_it() {
     connected_test(1, async |mut p| {
         p.world.network().cut(p.client, p.server);
         p.world.kill(p.server);
-        assert!(within(&p.world, Duration::from_secs(5), read(&mut p.near)).await.is_none(), "nothing came through");
+        assert!(p.world.timeout(Duration::from_secs(5), read(&mut p.near)).await.is_none(), "nothing came through");
         p.world.network().heal();
         assert_eq!(read(&mut p.near).await.unwrap(), b"");
     });
@@ -237,7 +224,7 @@ fn handles_of_a_dead_process_do_nothing() {
         drop(p.listener);
         drop(p.far);
         p.world.env(p.client).net.connect(PORT).await.expect("the old listener's drop must not close the new one");
-        assert!(within(&p.world, Duration::from_secs(60), read(&mut p.near)).await.is_none(), "no farewell either");
+        assert!(p.world.timeout(Duration::from_secs(60), read(&mut p.near)).await.is_none(), "no farewell either");
     });
 }
 

@@ -12,12 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::io;
 use std::net::Ipv4Addr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::channel::oneshot;
+use futures::future::{Either, select};
 use madsim::runtime::Handle;
 use metaq::env::{Canary, Env};
 use metaq::server::PopProbe;
@@ -414,6 +416,14 @@ impl World {
     /// Sleeps in simulated time, unaffected by any machine's clock.
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.0.agenda.sleep(duration)
+    }
+
+    /// Runs `work` for at most `limit` of simulated time, which no machine's clock distorts. Gives `None` after that.
+    pub async fn timeout<T>(&self, limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+        match select(pin!(work), self.sleep(limit)).await {
+            Either::Left((value, _)) => Some(value),
+            Either::Right(_) => None,
+        }
     }
 
     /// Notes an event of the scenario in the trace.

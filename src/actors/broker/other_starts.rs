@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::future::{Either, select};
 use futures::stream::FuturesUnordered;
 
 use super::members::connect_to;
@@ -52,7 +51,7 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
             }
         }
     });
-    let is_late = matches!(select(collect, node.env.clock.sleep(LIMIT)).await, Either::Right(_));
+    let is_late = node.env.clock.timeout(LIMIT, collect).await.is_none();
     if is_late {
         tables.neighbours.keep_start((group, topic), found, node.now().plus(KEPT_MS));
     }

@@ -3,11 +3,10 @@
 //! A link with a wrong MTU lets connections open, and loses only large packets. So a test moves a few KB each way.
 
 use std::io;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, join, select};
+use futures::future::join;
 
 use crate::env::Env;
 use crate::net::{CallError, ConnectionHandle, NoRequests, connect};
@@ -34,8 +33,7 @@ pub(crate) async fn reaches(env: &Env, address: &str) -> bool {
 
 /// Whether a TCP connection to `address` succeeds. The other machine's kernel accepts it, however busy its server is.
 pub(crate) async fn accepts(env: &Env, address: &str) -> bool {
-    let connecting = pin!(env.connect_plain(address));
-    matches!(select(connecting, env.clock.sleep(REACH_LIMIT)).await, Either::Left((Ok(_), _)))
+    matches!(env.clock.timeout(REACH_LIMIT, env.connect_plain(address)).await, Some(Ok(_)))
 }
 
 /// Sends [`TEST_BYTES`] over a new connection. The other server sends them back, unless it is of 0.6.0 or older.

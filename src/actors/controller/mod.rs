@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures::future::{Either, select};
+use futures::future::Either;
 
 use self::actor::{Arguments, ControllerActor, Message, Reports};
 use self::raft::Consensus;
@@ -300,11 +300,11 @@ impl ControllerHandle {
 
     /// Serves a heartbeat as a long poll. Returns when something has changed for the broker, or the wait is over.
     async fn heartbeat(&self, connection: ConnectionId, heartbeat: Heartbeat) -> Result<HeartbeatAnswer, Declined> {
-        let wait = self.clock.sleep(Duration::from_millis(heartbeat.wait_ms).min(self.wait_max));
-        let answer = pin!(self.actor.ask(|reply| Message::Heartbeat(connection, Box::new(heartbeat), reply)));
-        match select(answer, wait).await {
-            Either::Left((answer, _)) => answer?,
-            Either::Right((_, answer)) => {
+        let wait = Duration::from_millis(heartbeat.wait_ms).min(self.wait_max);
+        let mut answer = pin!(self.actor.ask(|reply| Message::Heartbeat(connection, Box::new(heartbeat), reply)));
+        match self.clock.timeout(wait, answer.as_mut()).await {
+            Some(answer) => answer?,
+            None => {
                 self.actor.tell(Message::Due(connection));
                 answer.await?
             }

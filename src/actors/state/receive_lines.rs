@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures::future::select;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -173,7 +172,7 @@ impl Line {
             let changed = pin!(self.changed.notified());
             match alarm {
                 Some(at) => {
-                    drop(select(changed, node.env.clock.sleep(Duration::from_millis(at.since(node.now())))).await)
+                    node.env.clock.timeout(Duration::from_millis(at.since(node.now())), changed).await;
                 }
                 None => changed.await,
             }

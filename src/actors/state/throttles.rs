@@ -2,11 +2,9 @@
 //! [`crate::broker::throttle`] has the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::select;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -182,7 +180,7 @@ impl Place {
             };
             crate::sometimes!("a request waited for its group's rate");
             let pause = Duration::from_millis(again.since(node.now()).max(1));
-            select(pin!(self.waker.notified()), node.env.clock.sleep(pause)).await;
+            node.env.clock.timeout(pause, self.waker.notified()).await;
         }
     }
 }

@@ -30,11 +30,10 @@ pub mod vacate;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{Future, ready};
-use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::{Either, join, join_all, select};
+use futures::future::{join, join_all};
 
 use self::memberships::{Membership, Unlisted};
 use self::silent::SilentBrokers;
@@ -249,10 +248,8 @@ async fn within<T>(
     address: &str,
     request: impl Future<Output = Result<T, Error>>,
 ) -> Result<T, Error> {
-    match select(pin!(request), cluster.env.clock.sleep(limit)).await {
-        Either::Left((outcome, _)) => outcome,
-        Either::Right(_) => Err(Error::TimedOut { address: address.to_owned(), limit_ms: limit.as_millis() as u64 }),
-    }
+    let late = || Err(Error::TimedOut { address: address.to_owned(), limit_ms: limit.as_millis() as u64 });
+    cluster.env.clock.timeout(limit, request).await.unwrap_or_else(late)
 }
 
 /// Looks up a broker by its name or, as Apache's tools do, by its master's address. Returns the name and that address.

@@ -2,13 +2,11 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::pin::pin;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{Either, select};
 
 use crate::admin::Failure;
 use crate::cli::support::output::say;
@@ -36,10 +34,7 @@ pub fn run(ReadyArgs { address }: &ReadyArgs) -> Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let env = real::env();
     let response = runtime.block_on(async {
-        match select(pin!(ask(&env, address)), env.clock.sleep(LIMIT)).await {
-            Either::Left((response, _)) => response,
-            Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
-        }
+        env.clock.timeout(LIMIT, ask(&env, address)).await.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
     });
     // Do not wait for a DNS lookup that may still be running.
     runtime.shutdown_background();

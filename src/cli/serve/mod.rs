@@ -265,7 +265,7 @@ async fn wait_while_name_is_taken(env: &Env, broker: &BrokerHandle) {
     const RESPONSE_LIMIT: Duration = Duration::from_secs(3);
     const LOOK_EVERY: Duration = Duration::from_millis(100);
     let is_taken = || broker.node().is_name_taken.load(Ordering::Relaxed);
-    select(Box::pin(broker.registered()), env.clock.sleep(RESPONSE_LIMIT)).await;
+    env.clock.timeout(RESPONSE_LIMIT, broker.registered()).await;
     if is_taken() {
         say!(
             "waiting     another broker has this brokerName and id, so clients do not find this one; stop it, or change the name"

@@ -9,7 +9,6 @@ use serde::Serialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
-use crate::client::timing::within;
 use crate::maps::CollectMap;
 use crate::proto::body::BrokerData;
 use crate::proto::body::route::ASKED_OUTSIDE;
@@ -88,7 +87,7 @@ impl Admin {
         let mut runs_none = false;
         while !best.as_ref().is_some_and(Controllers::have_majority) {
             let limit = if runs_none && best.is_none() { OTHERS_LIMIT } else { 2 * ANSWER_LIMIT };
-            match within(&*self.client.env.clock, limit, answers.next()).await.flatten() {
+            match self.client.env.clock.timeout(limit, answers.next()).await.flatten() {
                 None => break,
                 Some(Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. })) => runs_none = true,
                 Some(Err(error)) => failed = Some(error),

@@ -10,7 +10,6 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use super::controllers::{OTHERS_LIMIT, request};
 use super::{Admin, Controllers};
 use crate::client::error::Error;
-use crate::client::timing::within;
 use crate::proto::body::BrokerData;
 use crate::proto::marks::MissedChange;
 use crate::proto::remoting::{Command, own_request, request as code, response, version};
@@ -96,7 +95,7 @@ impl Admin {
             let next = if reports.is_empty() {
                 asked.next().await
             } else {
-                within(&*self.client.env.clock, OTHERS_LIMIT, asked.next()).await.flatten()
+                self.client.env.clock.timeout(OTHERS_LIMIT, asked.next()).await.flatten()
             };
             match (next, last_error.take()) {
                 (Some(Ok(report)), _) => reports.push(report),

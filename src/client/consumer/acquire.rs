@@ -13,7 +13,6 @@ use super::{orderly, pull, scheduled};
 use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::rules::start::{Start, start};
-use crate::client::timing::within;
 use crate::env::{Canary, spawn};
 use crate::proto::message::names::is_retry_topic;
 
@@ -127,7 +126,7 @@ impl State {
         let released = leaving.into_iter().map(|leaving| async move {
             let idle = match limit {
                 Duration::ZERO => leaving.owned.busy.try_lock().is_ok(),
-                limit => within(&*core.client.env.clock, limit, leaving.owned.busy.lock()).await.is_some(),
+                limit => core.client.env.clock.timeout(limit, leaving.owned.busy.lock()).await.is_some(),
             };
             if idle {
                 core.commit_on_release(&leaving).await;
@@ -153,7 +152,7 @@ impl State {
     pub async fn stop(&mut self, grace: Duration) {
         let core = Arc::clone(&self.core);
         core.listener_calls.stop();
-        if within(&*core.client.env.clock, grace, core.listener_calls.idle()).await.is_none() {
+        if core.client.env.clock.timeout(grace, core.listener_calls.idle()).await.is_none() {
             tracing::warn!(
                 group = core.group,
                 "cancelled listeners that were still running; their messages will be redelivered"

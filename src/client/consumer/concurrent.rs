@@ -19,7 +19,6 @@ use super::listener::Verdict;
 use super::listener_calls::Running;
 use super::owned::OwnedQueue;
 use crate::client::message::Received;
-use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
 use crate::env::{Canary, spawn};
 
@@ -152,7 +151,7 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     let traced = core.client.trace_consuming(&core.group, batch);
     // A call that times out is cancelled at its next await, so it cannot overlap with its retry. The timeout excludes
     // the time in the pending queue.
-    let call = within(clock, core.settings.consume_timeout, listener(batch.to_vec()));
+    let call = clock.timeout(core.settings.consume_timeout, listener(batch.to_vec()));
     let verdict = core.listener_calls.unless_ended(call).await?;
     let took = core.now().saturating_sub(began);
     if let Some(traced) = traced {

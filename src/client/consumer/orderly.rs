@@ -19,7 +19,6 @@ use super::listener::Verdict;
 use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
 use crate::client::message::Received;
-use crate::client::timing::within;
 use crate::client::trace::ConsumeCode;
 use crate::env::Canary;
 
@@ -48,7 +47,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         match consume_next_batch(&core, &owned).await {
             NextStep::Next => {}
             NextStep::Pause(pause) => {
-                within(&*core.client.env.clock, pause, revoked(&owned)).await;
+                core.client.env.clock.timeout(pause, revoked(&owned)).await;
             }
             NextStep::Lost => return core.tell(RebalanceMessage::LockLost { owned }),
             NextStep::End => return,
@@ -120,7 +119,7 @@ async fn while_locked<T>(core: &Core, owned: &OwnedQueue, call: impl Future<Outp
 /// Completes once the lock has expired.
 async fn lock_expiry(core: &Core, owned: &OwnedQueue) {
     while let Some(left) = owned.locked_until().and_then(|until| until.checked_sub(core.now())) {
-        within(&*core.client.env.clock, left.max(Duration::from_millis(1)), owned.lost.notified()).await;
+        core.client.env.clock.timeout(left.max(Duration::from_millis(1)), owned.lost.notified()).await;
     }
 }
 

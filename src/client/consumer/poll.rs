@@ -19,7 +19,7 @@ use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;
 use crate::client::rules::ranges::in_range;
-use crate::client::timing::{Deadline, within};
+use crate::client::timing::Deadline;
 use crate::client::unpacking::unpack_batch;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
@@ -209,7 +209,7 @@ impl PullConsumer {
                 return Ok(taken);
             }
             let Handler::Poll(arrived) = &self.core.handler else { return Ok(None) };
-            if within(&*clock, deadline.left(&*clock), arrived.notified()).await.is_none() {
+            if clock.timeout(deadline.left(&*clock), arrived.notified()).await.is_none() {
                 return Ok(self.take());
             }
         }

@@ -15,7 +15,6 @@ use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::instance::{Shared, refusal};
 use crate::client::message::Received;
-use crate::client::timing::within;
 use crate::env::spawn;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
 use crate::proto::remoting::requests::{PullHeader, PullResponse};
@@ -84,7 +83,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
                 pause
             }
         };
-        within(&*core.client.env.clock, pause, revoked(&owned)).await;
+        core.client.env.clock.timeout(pause, revoked(&owned)).await;
     }
 }
 

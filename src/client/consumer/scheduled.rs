@@ -15,7 +15,6 @@ use super::stop::StopOnDrop;
 use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::message::Received;
-use crate::client::timing::within;
 use crate::env::BoxFuture;
 
 /// The pause before messages are redelivered after the callback panicked.
@@ -137,7 +136,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
             Err(Stop::Failed(Error::Closed)) => return,
             Err(Stop::Failed(error)) => after_error(&core, &owned, &error),
         };
-        within(&*core.client.env.clock, pause, revoked(&owned)).await;
+        core.client.env.clock.timeout(pause, revoked(&owned)).await;
     }
 }
 

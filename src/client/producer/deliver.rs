@@ -15,7 +15,7 @@ use crate::client::instance::refusal;
 use crate::client::rules::choice::RoundRobin;
 use crate::client::rules::retry::{Attempts, Failure, certainly_not_stored};
 use crate::client::rules::route::{Route, TEMPLATE_TOPIC};
-use crate::client::timing::{Deadline, within};
+use crate::client::timing::Deadline;
 use crate::env::{Canary, Retry};
 use crate::net::Request;
 use crate::proto::message::RecallHandle;
@@ -54,7 +54,7 @@ impl Inner {
             return Ok(route);
         }
         let mut had_route = self.choices().round_robins.contains_key(topic);
-        let mut route = within(clock, deadline.left(clock), self.route(topic)).await;
+        let mut route = clock.timeout(deadline.left(clock), self.route(topic)).await;
         // The last pause has to end before the deadline.
         let mut retry =
             Retry::every(&self.client.env.clock, ROUTE_PAUSE).within(deadline.left(clock).saturating_sub(ROUTE_PAUSE));
@@ -70,8 +70,8 @@ impl Inner {
             retry.pause().await;
             had_route = true;
             route = match route {
-                Some(Ok(_)) => within(clock, deadline.left(clock), self.client.fresh_route(topic)).await,
-                _ => within(clock, deadline.left(clock), self.route(topic)).await,
+                Some(Ok(_)) => clock.timeout(deadline.left(clock), self.client.fresh_route(topic)).await,
+                _ => clock.timeout(deadline.left(clock), self.route(topic)).await,
             };
         }
     }
@@ -119,9 +119,9 @@ impl Inner {
                 attempts.refund();
             }
             if awaits_master {
-                within(clock, deadline.left(clock), self.client.fresh_route(&packet.topic)).await;
+                clock.timeout(deadline.left(clock), self.client.fresh_route(&packet.topic)).await;
             } else {
-                within(clock, deadline.left(clock), self.refresh_route_after(&packet.topic, &error)).await;
+                clock.timeout(deadline.left(clock), self.refresh_route_after(&packet.topic, &error)).await;
             }
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
@@ -263,7 +263,7 @@ impl Inner {
         if let (Ok(message), Ok(kib)) = (self.messages.try_acquire(), self.kib.try_acquire_many(kib)) {
             return Ok((message, kib));
         }
-        let acquired = within(clock, deadline.left(clock), async {
+        let acquired = clock.timeout(deadline.left(clock), async {
             Ok((self.messages.acquire().await?, self.kib.acquire_many(kib).await?))
         });
         match acquired.await {

@@ -11,7 +11,7 @@ use crate::client::error::Error;
 use crate::client::instance::Shared;
 use crate::client::message::Received;
 use crate::client::requests::Waiting;
-use crate::client::timing::{Deadline, within};
+use crate::client::timing::Deadline;
 use crate::proto::message::properties;
 
 /// The value of the message type property that marks a reply.
@@ -90,13 +90,13 @@ impl Producer {
             .property(properties::REPLY_TO_CLIENT, &client.id)
             .property(properties::TTL, limit.as_millis().to_string());
         let sent =
-            within(clock, deadline.left(clock), self.inner.send_one(message, Target::Any, self.inner.deadline())).await;
+            clock.timeout(deadline.left(clock), self.inner.send_one(message, Target::Any, self.inner.deadline())).await;
         // Fail now only if the request is certainly not stored. Otherwise a reply may still arrive.
         if let Some(Err(error)) = sent.as_ref().filter(|sent| sent.as_ref().is_err_and(|error| !error.may_be_stored()))
         {
             return Err(RequestError::NotSent(error.clone()));
         }
-        let reply = within(clock, deadline.left(clock), waiting.reply()).await.flatten();
+        let reply = clock.timeout(deadline.left(clock), waiting.reply()).await.flatten();
         match (reply, sent) {
             (Some(reply), _) => Ok(reply),
             (None, Some(Err(error))) => Err(RequestError::NotSent(error)),
@@ -134,7 +134,7 @@ impl Producer {
         self.inner.route_in_time(topic, deadline).await?;
         // Wait only half of the time, so that a hanging broker leaves time to send the request through another.
         let clock = &*client.env.clock;
-        if within(clock, deadline.left(clock) / 2, client.heartbeat_all()).await.is_some() {
+        if clock.timeout(deadline.left(clock) / 2, client.heartbeat_all()).await.is_some() {
             client.requests.introduced(topic);
         }
         Ok(())

@@ -11,7 +11,7 @@ use super::sources::{LOOKUP_INTERVAL, Source};
 use super::{Core, Leased, STORE_LIMIT};
 use crate::client::consumer::matches_tags;
 use crate::client::instance::refusal;
-use crate::client::timing::{Deadline, within};
+use crate::client::timing::Deadline;
 use crate::client::{ConsumeFrom, Error};
 use crate::env::spawn;
 use crate::proto::body::permission;
@@ -52,7 +52,7 @@ impl Core {
                 if refused.is_some() || left.is_zero() {
                     return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
                 }
-                within(clock, left.min(LOOKUP_INTERVAL), changed).await;
+                clock.timeout(left.min(LOOKUP_INTERVAL), changed).await;
                 continue;
             };
             let hold = (count == 1).then(|| left.min(HOLD));

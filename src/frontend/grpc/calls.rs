@@ -2,14 +2,13 @@
 //! handler.
 
 use std::future::Future;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::{BoxFuture, Either, select};
+use futures::future::BoxFuture;
 use h2::RecvStream;
 use h2::server::SendResponse;
 
@@ -156,7 +155,7 @@ pub(super) async fn serve(
     }
     // Drain the request: `h2` treats data for a stream that it has forgotten as an error of the whole connection.
     if !body.is_end_stream() && !connection.is_draining.load(Ordering::Relaxed) {
-        select(pin!(discard(&mut body)), connection.backend.node.env.clock.sleep(READ_LIMIT)).await;
+        connection.backend.node.env.clock.timeout(READ_LIMIT, discard(&mut body)).await;
     }
 }
 
@@ -306,11 +305,7 @@ pub(super) async fn read<T: Rpc>(
     let len_max = if large_body.is_ok() { frame::MESSAGE_BYTES_MAX } else { SMALL_BODY_BYTES };
     let mut reader = Reader::new(body, len_max, call.is_gzip);
     let clock = &call.connection.backend.node.env.clock;
-    // Most requests have already arrived, so the timer is created lazily.
-    let read = match select(pin!(reader.only(&mut call.permit)), pin!(async { clock.sleep(READ_LIMIT).await })).await {
-        Either::Left((read, _)) => read,
-        Either::Right(_) => Err(Unread::Late),
-    };
+    let read = clock.timeout(READ_LIMIT, reader.only(&mut call.permit)).await.unwrap_or(Err(Unread::Late));
     read.map_err(|unread| match (unread, large_body) {
         (Unread::Frame(FrameError::TooLong { .. }), Err(denied)) => call.refuse(&denied),
         (unread, _) => unread_status(T::METHOD, unread, responder),

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::future::{join_all, select};
+use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -94,7 +94,7 @@ fn may_consume(call: &Call, topic: &str) -> bool {
 /// Records that the client consumes a topic. The first time, this waits briefly until the masters know.
 pub(super) async fn on_subscription(call: &Call, of: Consuming<'_>) {
     if note(&call.client, of) {
-        select(announce(call.forwarder(), of), call.node().env.clock.sleep(WAIT)).await;
+        call.node().env.clock.timeout(WAIT, announce(call.forwarder(), of)).await;
     }
 }
 

@@ -99,7 +99,7 @@ impl GrpcPort {
     /// Stops accepting, and closes each connection after its outstanding responses. Waits at most `limit` for those.
     pub(crate) async fn drain(&self, limit: Duration) {
         self.stop.enter(Phase::Draining);
-        select(pin!(self.running.closed()), self.clock.sleep(limit)).await;
+        self.clock.timeout(limit, self.running.closed()).await;
         self.stop.enter(Phase::Closed);
         self.running.closed().await;
     }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::oneshot;
@@ -121,8 +120,8 @@ async fn ask(
     if client.push(&command(nonce)).is_err() {
         return Err(BrokerError::ClientNotOnline { group, client: name });
     }
-    match select(reply, env.clock.sleep(LIMIT)).await {
-        Either::Left((Ok(reply), _)) => Ok(reply),
+    match env.clock.timeout(LIMIT, reply).await {
+        Some(Ok(reply)) => Ok(reply),
         _ => Err(BrokerError::ClientTimeout { group, client: name, timeout_ms: LIMIT.as_millis() as u64 }),
     }
 }

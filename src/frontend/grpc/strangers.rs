@@ -1,10 +1,8 @@
 //! Records the topic or consumer group of a call that fails authentication, so that `group explain` can name the
 //! refused consumer.
 
-use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use h2::RecvStream;
 use prost::Message;
 
@@ -24,8 +22,8 @@ pub(super) async fn note(connection: &Connection, method: Method, body: &mut Rec
         return;
     }
     let node = &connection.backend.node;
-    let bytes = match select(pin!(body.data()), node.env.clock.sleep(READ_LIMIT)).await {
-        Either::Left((Some(Ok(bytes)), _)) => bytes,
+    let bytes = match node.env.clock.timeout(READ_LIMIT, body.data()).await {
+        Some(Some(Ok(bytes))) => bytes,
         _ => return,
     };
     let _ = body.flow_control().release_capacity(bytes.len());

@@ -133,9 +133,9 @@ impl<'a> Targets<'a> {
         let half_ms = self.call.deadline.map_or(u64::MAX, |deadline| deadline.since(node.now()) / 2);
         // One client with a very short deadline must not make all clients avoid a master.
         let patience = Duration::from_millis(half_ms.clamp(SILENT_AFTER_MS / 4, SILENT_AFTER_MS));
-        match select(send, node.env.clock.sleep(patience)).await {
-            Either::Left((outcome, _)) => outcome,
-            Either::Right(((), send)) => {
+        match node.env.clock.timeout(patience, &mut send).await {
+            Some(outcome) => outcome,
+            None => {
                 crate::sometimes!("a gRPC send met a silent master");
                 avoided.on_silence(broker_name, node.now());
                 // The master may respond to probes, and still not store messages.

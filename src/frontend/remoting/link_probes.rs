@@ -7,8 +7,6 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
-
 use crate::access::Meter;
 use crate::env::Clock;
 use crate::net::{Answer, ConnectionHandle};
@@ -29,8 +27,8 @@ pub(super) async fn run(clock: Arc<dyn Clock>, link: ConnectionHandle, meter: Ar
         if !meter.is_near_connection_limit() {
             continue;
         }
-        let response = pin!(link.call(&*clock, Command::request(PROBE), PROBE_LIMIT));
-        if let Either::Right(((), response)) = select(response, clock.sleep(SILENT_AFTER)).await {
+        let mut response = pin!(link.call(&*clock, Command::request(PROBE), PROBE_LIMIT));
+        if clock.timeout(SILENT_AFTER, response.as_mut()).await.is_none() {
             crate::sometimes!("a silent link stopped counting for its user");
             let _silence = meter.silence();
             let _ = response.await;

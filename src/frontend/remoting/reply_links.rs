@@ -6,7 +6,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 
@@ -44,13 +43,13 @@ impl ReplyLinks {
                     answer.is_ok_and(|answer| answer.code == response::SUCCESS).then_some(link)
                 });
             }
-            match select(attempts.next(), node.env.clock.sleep(PATIENCE)).await {
-                Either::Left((None, _)) => return false,
-                Either::Left((Some(Some(link)), _)) => {
+            match node.env.clock.timeout(PATIENCE, attempts.next()).await {
+                Some(None) => return false,
+                Some(Some(Some(link))) => {
                     self.prefer(link);
                     return true;
                 }
-                Either::Left((Some(None), _)) | Either::Right(_) => {}
+                Some(Some(None)) | None => {}
             }
         }
     }

@@ -5,11 +5,8 @@
 //! records as they are, so that its offset ids stay those of the send.
 
 use std::net::{IpAddr, SocketAddr};
-use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-
-use futures::future::{Either, select};
 
 use super::service::BrokerConnection;
 use crate::actors::broker::route_lookup::side_of;
@@ -133,10 +130,7 @@ async fn resolve(node: &Node, address: &str) -> Option<SocketAddr> {
         return Some(literal);
     }
     let (host, port) = address.rsplit_once(':')?;
-    let Either::Left((Ok(found), _)) = select(pin!(node.env.resolve(host)), node.env.clock.sleep(RESOLVE_LIMIT)).await
-    else {
-        return None;
-    };
+    let found = node.env.clock.timeout(RESOLVE_LIMIT, node.env.resolve(host)).await?.ok()?;
     let ip = found.into_iter().find(|ip| ip.is_ipv4() == node.advertised.is_ipv4())?;
     Some(SocketAddr::new(ip, port.parse().ok()?))
 }

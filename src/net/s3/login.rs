@@ -1,13 +1,11 @@
 //! Obtains S3 credentials, only from the source that the settings name.
 
 use std::path::{Path, PathBuf};
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use aws_credential_types::Credentials;
 use bytes::Bytes;
-use futures::future::{Either, select};
 use http::{HeaderValue, Method, Request, Uri};
 use parking_lot::{Mutex, MutexGuard};
 use serde::Deserialize;
@@ -151,10 +149,8 @@ impl Temporary {
         if let Some(key) = key_before(|it| it.renew_at) {
             return Ok(key);
         }
-        let key = match select(pin!(self.issuer.issue(env)), env.clock.sleep(ISSUE_LIMIT)).await {
-            Either::Left((key, _)) => key,
-            Either::Right(_) => Err(format!("no response within {} s", ISSUE_LIMIT.as_secs())),
-        };
+        let key = env.clock.timeout(ISSUE_LIMIT, self.issuer.issue(env)).await;
+        let key = key.unwrap_or_else(|| Err(format!("no response within {} s", ISSUE_LIMIT.as_secs())));
         let now = env.clock.monotonic_ms();
         let mut issued = self.issued();
         match (key, issued.as_mut().filter(|it| now < it.expires_at)) {

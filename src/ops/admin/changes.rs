@@ -1,12 +1,10 @@
 //! Changes of topics, groups and settings. Each is saved when its operation returns.
 
 use std::collections::BTreeSet;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use futures::future::select;
 
 use super::topics::unused_topics;
 use crate::access::User;
@@ -48,12 +46,12 @@ pub(crate) async fn update_topics(
             && node.statistics.has_puts(&config.topic_name)
     };
     if configs.iter().any(awaits_list) {
-        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
+        node.env.clock.timeout(ROUND_LIMIT, tables.neighbours.next_round()).await;
     }
     let creates = configs.iter().any(|config| tables.topic_directory.get(&config.topic_name).is_none());
     save_topics(node, log, tables, user, configs).await?;
     if creates && tables.neighbours.exist() {
-        select(pin!(tables.neighbours.next_round()), node.env.clock.sleep(ROUND_LIMIT)).await;
+        node.env.clock.timeout(ROUND_LIMIT, tables.neighbours.next_round()).await;
     } else if creates {
         tables.neighbours.wake();
     }

@@ -3,10 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
-use std::pin::pin;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use serde_json::Value;
 
 use crate::access::{Caller, User};
@@ -100,7 +98,7 @@ impl<'a> Recording<'a> {
     /// history may lack them.
     pub(crate) async fn finish(mut self, error: Option<&str>) -> bool {
         let stored = self.store(error);
-        matches!(select(pin!(stored), self.node.env.clock.sleep(RECORD_LIMIT)).await, Either::Left((true, _)))
+        self.node.env.clock.timeout(RECORD_LIMIT, stored).await == Some(true)
     }
 
     fn store(&mut self, error: Option<&str>) -> impl Future<Output = bool> + use<> {

@@ -6,11 +6,10 @@
 mod positions;
 
 use std::collections::BTreeSet;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join_all, select};
+use futures::future::join_all;
 
 use super::offsets;
 use super::pull::new_group;
@@ -265,7 +264,7 @@ impl Starts<'_> {
                 saved = self.tables.apply(vec![Effect::PersistGroups]).await;
             }
         };
-        select(pin!(save), clock.sleep(SAVE_LIMIT)).await;
+        clock.timeout(SAVE_LIMIT, save).await;
     }
 
     /// Records that a group broadcasts in a topic. A member's pulls before its first heartbeat may have begun it as a

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
-
 use super::candidates::{Candidates, RESCAN_MS};
 use super::sources::Sources;
 use super::{PopContext, ReceiveRequest};
@@ -47,8 +45,8 @@ pub(super) async fn in_line(
     let _parked = long_polls.park();
 
     let mut waiting = tables.ledgers.lines.join(node, line, watch, turn.take());
-    let timer = node.env.clock.sleep(Duration::from_millis(deadline.since(node.now()).max(1)));
-    if let Either::Left((woken, _)) = select(&mut waiting.woken, timer).await {
+    let left = Duration::from_millis(deadline.since(node.now()).max(1));
+    if let Some(woken) = node.env.clock.timeout(left, &mut waiting.woken).await {
         *turn = woken.ok();
     }
     Ok(true)

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use tokio::sync::oneshot;
 
 use super::begin::group_filters;
@@ -146,10 +145,6 @@ impl Pull {
         if long_polls.resets_so_far() != self.resets_seen || node.env.buggify(BuggifySite::SpuriousWakeUp) {
             return Ok(false);
         }
-        let timer = node.env.clock.sleep(Duration::from_millis(left));
-        match select(woken, timer).await {
-            Either::Left(_) => Ok(false),
-            Either::Right(_) => Ok(true),
-        }
+        Ok(node.env.clock.timeout(Duration::from_millis(left), woken).await.is_none())
     }
 }

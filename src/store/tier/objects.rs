@@ -2,13 +2,11 @@
 
 use std::future::Future;
 use std::ops::Range;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{Either, select};
 
 use super::Flaw;
 use crate::env::{Bucket, BucketCall, BucketError, Env, Listed, Retry, offload};
@@ -206,11 +204,9 @@ impl Objects {
         call: BucketCall<'_, T>,
     ) -> Result<T, TierError> {
         self.traffic[REQUESTS].fetch_add(1, Ordering::Relaxed);
-        let limit = self.env.clock.sleep(Duration::from_millis(LIMIT_MS + len / BYTES_PER_MS));
-        let result = match select(pin!(call), limit).await {
-            Either::Left((result, _)) => result,
-            Either::Right(_) => Err(BucketError::Unavailable("the request timed out".to_owned())),
-        };
+        let limit = Duration::from_millis(LIMIT_MS + len / BYTES_PER_MS);
+        let result = self.env.clock.timeout(limit, call).await;
+        let result = result.unwrap_or_else(|| Err(BucketError::Unavailable("the request timed out".to_owned())));
         result.map_err(|error| TierError::Bucket { action, object: key.to_owned(), error })
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::select;
 use metaq::env::{Env, Stream};
 
 use super::table::{CHECK_PORT, Front, client_port};
@@ -108,9 +108,7 @@ impl Backend {
 
     async fn connect(&self, host: usize, port: u16) -> Option<Box<dyn Stream>> {
         let address = format!("{}:{port}", self.hosts.world.ip(self.hosts.nodes[host]));
-        let connected = select(self.env.net.connect(&address), self.env.clock.sleep(LIMIT)).await;
-        let Either::Left((connected, _)) = connected else { return None };
-        connected.ok()
+        self.env.clock.timeout(LIMIT, self.env.net.connect(&address)).await?.ok()
     }
 
     async fn watch(self: Arc<Self>, host: usize, question: u8, ports: Vec<u16>) {
@@ -139,7 +137,7 @@ impl Backend {
             write(&mut stream, &[question]).await;
             read(&mut stream).await
         });
-        let Either::Left((response, _)) = select(response, self.env.clock.sleep(LIMIT)).await else { return None };
+        let response = self.env.clock.timeout(LIMIT, response).await?;
         Some(response? == 1)
     }
 }

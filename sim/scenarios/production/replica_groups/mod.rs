@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::{Either, select};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Credentials;
 use parking_lot::Mutex;
@@ -164,10 +163,8 @@ impl Steps {
         let world = &self.hosts.world;
         world.note(self.node, What::History, &[], &format!("metaq {command} {words}"));
         let running = run(self.hosts.operator(self.node), command, words).boxed_local();
-        let outcome = match select(running, world.sleep(COMMAND_LIMIT)).await {
-            Either::Left((outcome, _)) => outcome,
-            Either::Right(_) => Err(anyhow::anyhow!("it does not end")),
-        };
+        let outcome =
+            world.timeout(COMMAND_LIMIT, running).await.unwrap_or_else(|| Err(anyhow::anyhow!("it does not end")));
         outcome.inspect_err(|error| world.note(self.node, What::History, &[], &format!("error: {error:#}")))
     }
 

@@ -1,10 +1,7 @@
 //! A planned switch-over: the master holds back new sends, lets the in-sync set catch up, and asks the controllers to
 //! elect another member.
 
-use std::pin::pin;
 use std::time::Duration;
-
-use futures::future::select;
 
 use super::{AgentHandle, AgentMessage, Parts};
 use crate::actors::broker::slave_sync::stamps::copy_progress;
@@ -21,7 +18,7 @@ pub(super) async fn run(parts: Parts, agent: AgentHandle, to: Option<u64>) {
     if parts.replication.ha.quorum().is_own_disk_slow() {
         crate::sometimes!("a master handed over because its disk was slow");
     } else {
-        select(pin!(drain(&parts)), parts.node.env.clock.sleep(DRAIN_LIMIT)).await;
+        parts.node.env.clock.timeout(DRAIN_LIMIT, drain(&parts)).await;
     }
     if let Some(request) = parts.failover.request(Wish::HandOver(to))
         && let Err(why) = parts.failover.links.ask_leader(&request, ELECTION_LIMIT).await

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use futures::future::{Either, select};
-
 use crate::actors::state::Node;
 use crate::config::broker::{BrokerSettings, Conflict, SetError, Update, UpdateError};
 use crate::config::{used, values};
@@ -91,8 +89,8 @@ async fn check_hosts(node: &Node, update: &Update) -> Result<(), UpdateError> {
         if known.contains(&host) || values::ip(host).is_some() {
             continue;
         }
-        let found = select(Box::pin(node.env.resolve(host)), node.env.clock.sleep(RESOLVE_LIMIT)).await;
-        if !matches!(found, Either::Left((Ok(_), _))) {
+        let found = node.env.clock.timeout(RESOLVE_LIMIT, node.env.resolve(host)).await;
+        if !matches!(found, Some(Ok(_))) {
             let reason = "the broker cannot resolve this name; give an IP address".to_owned();
             return Err(SetError::bad_value(key, host, reason).into());
         }

@@ -14,7 +14,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::{Either, select};
-use futures::pin_mut;
 
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::failover::Failover;
@@ -35,8 +34,8 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
         return node.role.takes_writes();
     }
     if let Some(failover) = node.member() {
-        let leased = pin!(has_lease(node, tables, replication, failover));
-        let is_leased = matches!(select(leased, node.env.clock.sleep(ASK_LIMIT)).await, Either::Left((true, _)));
+        let leased = has_lease(node, tables, replication, failover);
+        let is_leased = node.env.clock.timeout(ASK_LIMIT, leased).await == Some(true);
         return is_leased && node.role.takes_writes();
     }
     if replication.ha.quorum().hears_enough(HEARD_WITHIN_MS) {
@@ -44,9 +43,7 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
     }
     let began = node.now();
     let registered = tables.apply(vec![Effect::Register]);
-    let late = node.env.clock.sleep(ASK_LIMIT);
-    pin_mut!(registered);
-    select(registered, late).await;
+    node.env.clock.timeout(ASK_LIMIT, registered).await;
     let confirmed = replication.named_master.load(Ordering::Acquire) >= began.0;
     crate::sometimes!(!confirmed, "a master that is cut off gave out no locks");
     confirmed && node.role.takes_writes()

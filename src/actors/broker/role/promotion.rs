@@ -20,8 +20,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, join_all, select};
-use futures::pin_mut;
+use futures::future::join_all;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::address::Address;
@@ -220,9 +219,7 @@ impl PromotionArguments {
             Command::request(own_request::SUPERSEDE).with_ext(&header),
             SUPERSEDE_LIMIT,
         );
-        let late = node.env.clock.sleep(SUPERSEDE_LIMIT);
-        pin_mut!(response);
-        matches!(select(response, late).await, Either::Left((Some(_), _)))
+        node.env.clock.timeout(SUPERSEDE_LIMIT, response).await.flatten().is_some()
     }
 
     /// Lowers the consumer offsets that lie beyond their queue's end, and marks that end as reused. Their groups would

@@ -6,7 +6,6 @@ use std::ops::RangeBounds;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::select;
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{LogState, RaftLogReader};
 use parking_lot::Mutex;
@@ -113,7 +112,7 @@ impl RaftLogStorage<Types> for Log {
             let _ = log.save().await;
             let _ = done.send(());
         });
-        select(saved, self.clock.sleep(OWN_SYNC_LIMIT)).await;
+        self.clock.timeout(OWN_SYNC_LIMIT, saved).await;
         Ok(())
     }
 

@@ -156,7 +156,7 @@ impl Consensus {
                 }
                 Some(End::Failed(reason)) => {
                     self.site.report(format!("cannot work with {}: {reason}", self.site.folder.display()), true);
-                    if let Either::Left(_) = select(stopping.as_mut(), self.site.env.clock.sleep(REOPEN_PAUSE)).await {
+                    if self.site.env.clock.timeout(REOPEN_PAUSE, stopping.as_mut()).await.is_some() {
                         break;
                     }
                 }
@@ -337,7 +337,7 @@ impl Consensus {
             scoped(&self.site.env, voter.hand_over().boxed()).await;
         }
         self.stopping.notify_one();
-        select(pin!(self.stopped.notified()), self.site.env.clock.sleep(STOP_LIMIT)).await;
+        self.site.env.clock.timeout(STOP_LIMIT, self.stopped.notified()).await;
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::{Either, join, join_all, select};
+use futures::future::{join, join_all};
 use openraft::ReadPolicy;
 
 use super::formats::{Call, Message, Roster};
@@ -33,9 +33,10 @@ impl Voter {
         };
         loop {
             clock.sleep(TEST_DISK_EVERY).await;
-            let outcome = match select(Box::pin(self.files.test()), clock.sleep(STORE_LIMIT)).await {
-                Either::Left((outcome, _)) => outcome,
-                Either::Right((_, test)) => {
+            let mut test = Box::pin(self.files.test());
+            let outcome = match clock.timeout(STORE_LIMIT, &mut test).await {
+                Some(outcome) => outcome,
+                None => {
                     note(Some(format!("the disk takes more than {} s", STORE_LIMIT.as_secs())));
                     test.await
                 }

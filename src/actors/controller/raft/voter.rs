@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::select;
 use openraft::{Config, Raft, RaftMetrics, SnapshotPolicy};
 use openraft_rt::WatchReceiver;
 use parking_lot::{Mutex, MutexGuard};
@@ -198,10 +198,8 @@ impl Voter {
 
     /// Runs `work`, which waits for a majority, with the timeout [`MAJORITY_LIMIT`].
     pub(super) async fn within<T>(&self, work: impl Future<Output = T>) -> Result<T, String> {
-        match select(pin!(work), self.site.env.clock.sleep(MAJORITY_LIMIT)).await {
-            Either::Left((result, _)) => Ok(result),
-            Either::Right(_) => Err("no majority of the controllers has answered in time".to_owned()),
-        }
+        let result = self.site.env.clock.timeout(MAJORITY_LIMIT, work).await;
+        result.ok_or_else(|| "no majority of the controllers has answered in time".to_owned())
     }
 
     /// Ends this voter and discards its state. The controller restarts with an empty log and a new id.

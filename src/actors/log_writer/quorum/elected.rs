@@ -4,12 +4,10 @@
 //! slaves report the stamp that they have saved.
 
 use std::collections::BTreeSet;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::future::{Either, select};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -227,10 +225,9 @@ impl Quorum {
     pub(crate) async fn tables_confirmed(&self, stamp: u64) -> Result<(), NotConfirmed> {
         let Some(elected) = self.0.elected.get() else { return Ok(()) };
         let mut tables = elected.tables.subscribe();
-        let confirmed =
-            pin!(tables.wait_for(|known| known.map_or(Some(false), |known| (known >= stamp).then_some(true))));
-        match select(confirmed, self.0.env.clock.sleep(TABLES_LIMIT)).await {
-            Either::Left((true, _)) => Ok(()),
+        let confirmed = tables.wait_for(|known| known.map_or(Some(false), |known| (known >= stamp).then_some(true)));
+        match self.0.env.clock.timeout(TABLES_LIMIT, confirmed).await {
+            Some(true) => Ok(()),
             _ => Err(NotConfirmed),
         }
     }

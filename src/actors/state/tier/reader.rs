@@ -6,13 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::ops::Range;
-use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::channel::oneshot;
-use futures::future::{Either, FutureExt, Shared, select};
+use futures::future::{FutureExt, Shared};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -94,10 +93,10 @@ impl Tier {
         &self,
         task: impl Future<Output = Result<Result<T, TierError>, oneshot::Canceled>>,
     ) -> Result<T, StoreError> {
-        let what = match select(pin!(task), self.env.clock.sleep(WAIT)).await {
-            Either::Left((Ok(Ok(result)), _)) => return Ok(result),
-            Either::Left((Ok(Err(TierError::Store(error))), _)) => return Err(error),
-            Either::Left((Ok(Err(error)), _)) => error.to_string(),
+        let what = match self.env.clock.timeout(WAIT, task).await {
+            Some(Ok(Ok(result))) => return Ok(result),
+            Some(Ok(Err(TierError::Store(error)))) => return Err(error),
+            Some(Ok(Err(error))) => error.to_string(),
             _ => "it has not responded yet".to_owned(),
         };
         crate::sometimes!("a read from the bucket failed or took too long");

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::{Either, join_all, select};
+use futures::future::join_all;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -263,8 +263,5 @@ async fn ask_members(cluster: &Cluster, group: &str, clients: BTreeSet<&str>) ->
 }
 
 async fn in_time<T>(cluster: &Cluster, answer: impl std::future::Future<Output = Result<T, Error>>) -> Option<T> {
-    match select(Box::pin(answer), cluster.env.clock.sleep(ASK_LIMIT)).await {
-        Either::Left((answer, _)) => answer.ok(),
-        Either::Right(_) => None,
-    }
+    cluster.env.clock.timeout(ASK_LIMIT, answer).await?.ok()
 }

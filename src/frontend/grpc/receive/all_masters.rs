@@ -2,8 +2,6 @@
 
 use std::pin::pin;
 
-use futures::future::select;
-
 use super::rules::Source;
 use super::rules::search::{Command, Event, Search, Target};
 use super::{Receive, one_master, watch, while_wanted};
@@ -51,7 +49,7 @@ pub(super) async fn receive(receive: &Receive<'_>, named: Source, responder: &mu
             Command::Poll(target) => Event::Polled(poll(receive, &target, responder).await),
             Command::Wait(limit) => {
                 let notified = pin!(receives.notifications.since(notifications_seen));
-                while_wanted(call, responder, select(notified, clock.sleep(limit))).await?;
+                while_wanted(call, responder, clock.timeout(limit, notified)).await?;
                 Event::Woken
             }
             Command::LongPoll { target, wait_ms } => {

@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, Either, select};
+use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::held::{ENTRY_BYTES, Request, put};
@@ -90,10 +90,7 @@ impl Link {
                 code => Err(io::Error::other(format!("{} (code {code})", answer.remark.unwrap_or_default()))),
             }
         });
-        match select(opened, env.clock.sleep(OPEN_LIMIT)).await {
-            Either::Left((link, _)) => link,
-            Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
-        }
+        env.clock.timeout(OPEN_LIMIT, opened).await.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
     }
 
     fn over(stream: Box<dyn Stream>) -> Link {
