@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::{Actions, Entry, Kind, Policy, PolicyType, Resource, Table, User, shown};
+use crate::config::encoding;
 use crate::config::yaml::{self, YamlError};
 use crate::proto::addresses::Addresses;
 use crate::proto::message::{names, system};
@@ -48,16 +49,14 @@ impl PlainAcl {
     /// Parses one file and adds its content. Returns warnings about lines that have no effect, or why the file is
     /// invalid. Neither contains a secret.
     pub(crate) fn add(&mut self, yaml: &[u8]) -> Result<Vec<String>, String> {
-        let Some(text) = std::str::from_utf8(yaml).ok().filter(|text| !text.contains('\0')) else {
-            return Err("it is in another encoding, such as UTF-16 or GBK; save it as UTF-8".to_owned());
-        };
+        let text = encoding::decode(yaml)?;
         let without_secrets = |mut error: YamlError| {
             if error.quotes_the_file {
                 error.reason = "not YAML, or not a key or value of plain_acl.yml".to_owned();
             }
             error.to_string()
         };
-        let file: File = yaml::read(text, VALUES_MAX).map_err(without_secrets)?.unwrap_or_default();
+        let file: File = yaml::read(&text, VALUES_MAX).map_err(without_secrets)?.unwrap_or_default();
         let address_lists =
             file.accounts.iter().flatten().filter_map(|account| account.white_remote_address.as_deref());
         Addresses::check_total(address_lists, text.len())?;

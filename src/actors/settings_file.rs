@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::config::encoding::Encoding;
+use crate::config::encoding;
 use crate::config::properties::{self, BYTES_MAX};
 use crate::env::{Disk, OpenMode};
 use crate::files::config_file::sync_names;
@@ -22,23 +22,30 @@ impl SettingsFile {
         SettingsFile { disk, path }
     }
 
-    /// The text of a settings file or pipe. UTF-8 and UTF-16 with a byte order mark are recognised; other bytes
-    /// are read as Java reads them, as Latin-1.
+    /// The text of a settings file or pipe. Only its comments may be in another encoding than UTF-8 or UTF-16.
     ///
     /// # Errors
-    /// If it is not there, cannot be read, or is longer than [`BYTES_MAX`].
+    /// If it is not there, cannot be read, is not text, or is longer than [`BYTES_MAX`].
     pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<String> {
-        SettingsFile::read_with_encoding(disk, path).map(|(text, _)| text)
+        SettingsFile::read_with_bytes(disk, path).map(|(text, _)| text)
     }
 
-    fn read_with_encoding(disk: &dyn Disk, path: &Path) -> io::Result<(String, Encoding)> {
+    fn read_with_bytes(disk: &dyn Disk, path: &Path) -> io::Result<(String, Vec<u8>)> {
         let bytes = disk.read_to_end(path, BYTES_MAX + 1)?;
         if bytes.len() > BYTES_MAX {
             let len = disk.metadata(path).map(|metadata| metadata.len).ok().filter(|len| *len > BYTES_MAX as u64);
             let len = len.map_or_else(|| "too many".to_owned(), |len| len.to_string());
             return Err(io::Error::other(format!("it has {len} bytes, at most {BYTES_MAX} are possible")));
         }
-        Encoding::decode(&bytes).map_err(io::Error::other)
+        let text = encoding::decode_lossy(&bytes).map_err(io::Error::other)?.into_owned();
+        let is_lossy = |text: &str| text.contains(char::REPLACEMENT_CHARACTER);
+        if is_lossy(&text)
+            && let Some(pair) =
+                properties::pairs(&text).iter().find(|pair| is_lossy(&pair.key) || is_lossy(&pair.value))
+        {
+            return Err(io::Error::other(encoding::not_text(pair.line)));
+        }
+        Ok((text, bytes))
     }
 
     /// Like [`SettingsFile::read`], for a file that an operator has named. Refuses JSON, which on one line would be
@@ -94,12 +101,11 @@ impl SettingsFile {
         };
         self.disk.create_dir_all(directory)?;
         sync_names(&*self.disk, directory).await?;
-        let (text, encoding) = match SettingsFile::read_with_encoding(&*self.disk, &path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Encoding::default()),
+        let (text, original) = match SettingsFile::read_with_bytes(&*self.disk, &path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Vec::new()),
             read => read?,
         };
-        let encode = |text: &str| encoding.encode(text).map_err(io::Error::other);
-        let bytes = encode(&properties::edited(&text, changes))?;
+        let bytes = encoding::encode_like(&original, &properties::edited(&text, changes));
         if bytes.len() > BYTES_MAX {
             return Err(io::Error::other(format!("it would exceed the limit of {BYTES_MAX} bytes")));
         }
@@ -108,7 +114,7 @@ impl SettingsFile {
         if synced.is_err() {
             // Restore the old file if the disk allows: after an error the server keeps its old settings, and so must
             // the next start.
-            self.replace(&path, &encode(&text)?).await?;
+            self.replace(&path, &original).await?;
             let _ = self.disk.sync_dir(directory).await;
         }
         synced

@@ -15,6 +15,7 @@ use self::change::change;
 use crate::admin::limits::{self, LimitArgs};
 use crate::admin::text::{count, words};
 use crate::admin::{Cluster, Extent, Failure, Needs, Plan, note, record};
+use crate::config::encoding;
 use crate::env::Disk;
 use crate::proto::body::access::UserInfo;
 use crate::proto::remoting::{own_request, request};
@@ -181,7 +182,7 @@ pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<
 
 /// Reads a secret from the first line of a file or pipe.
 pub fn read_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
-    read_with(disk, path, |bytes| Ok(first_line(bytes)?.0))
+    read_with(disk, path, |text| Ok(first_line(text)?.0))
 }
 
 /// Reads a secret to assign to a user, from the first line of a file or pipe. It refuses a line that looks like a
@@ -190,24 +191,23 @@ pub fn read_new_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
     read_with(disk, path, new_secret_in)
 }
 
-fn read_with(disk: &dyn Disk, path: &Path, secret_in: fn(&[u8]) -> Result<&str>) -> Result<String> {
+fn read_with(disk: &dyn Disk, path: &Path, secret_in: fn(&str) -> Result<&str>) -> Result<String> {
     let unreadable = || format!("cannot read the secret in {}", path.display());
     let bytes = disk.read_to_end(path, SECRET_FILE_BYTES_MAX).with_context(unreadable)?;
-    Ok(secret_in(&bytes).with_context(unreadable)?.to_owned())
+    let text = encoding::decode(&bytes).map_err(anyhow::Error::msg).with_context(unreadable)?;
+    Ok(secret_in(&text).with_context(unreadable)?.to_owned())
 }
 
 /// The first line, and the rest.
-fn first_line(bytes: &[u8]) -> Result<(&str, &str)> {
-    let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0')).unwrap_or_default();
-    let text = text.trim_start_matches('\u{feff}');
+fn first_line(text: &str) -> Result<(&str, &str)> {
     let (first, rest) = text.split_once(['\r', '\n']).unwrap_or((text, ""));
-    anyhow::ensure!(!first.is_empty(), "its first line is empty or not UTF-8");
+    anyhow::ensure!(!first.is_empty(), "its first line is empty");
     Ok((first, rest))
 }
 
 /// Extracts a new secret from a file's content. A heading is refused, because it would be easy to guess.
-fn new_secret_in(bytes: &[u8]) -> Result<&str> {
-    let (first, rest) = first_line(bytes)?;
+fn new_secret_in(text: &str) -> Result<&str> {
+    let (first, rest) = first_line(text)?;
     let is_heading = first.starts_with('#') || first.starts_with('[') && first.ends_with(']');
     anyhow::ensure!(
         !is_heading || rest.trim().is_empty(),
@@ -242,22 +242,23 @@ pub(super) fn merge_brokers<R: Debug>(rows: Vec<R>, brokers: fn(&mut R) -> &mut 
 #[cfg(test)]
 mod tests {
     use super::new_secret_in;
+    use crate::config::encoding::decode;
 
     #[test]
     fn a_comment_or_heading_is_no_secret() {
         for file in ["#prod\nhunter2\n", "[default]\r\nsecret=hunter2", "\nhunter2"] {
-            assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
+            assert!(new_secret_in(file).is_err(), "{file}");
         }
         for (file, secret) in [("#hunter2\n", "#hunter2"), ("\u{feff}hunter2\r\nnotes\r\n", "hunter2")] {
-            assert_eq!(new_secret_in(file.as_bytes()).unwrap(), secret);
+            assert_eq!(new_secret_in(&decode(file.as_bytes()).unwrap()).unwrap(), secret);
         }
     }
 
     #[test]
     fn white_space_around_a_new_secret_is_refused() {
         for file in ["hunter2  \n", "\thunter2"] {
-            assert!(new_secret_in(file.as_bytes()).is_err(), "{file}");
+            assert!(new_secret_in(file).is_err(), "{file}");
         }
-        assert_eq!(new_secret_in(b"two words\n").unwrap(), "two words");
+        assert_eq!(new_secret_in("two words\n").unwrap(), "two words");
     }
 }

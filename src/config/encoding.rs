@@ -1,80 +1,67 @@
-//! The text encodings of settings files. A file is written back in the encoding it was read in.
+//! The text of files that people edit: UTF-8, or UTF-16 with a byte order mark.
 
-/// How a settings file is encoded.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Encoding {
-    /// The byte order mark that the file begins with, if any.
-    mark: &'static [u8],
-    charset: Charset,
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE};
+
+/// The text of a file, without its byte order mark. Bytes that are not UTF-8 become U+FFFD, so that a comment in GBK
+/// does no harm; the caller refuses a value that has one. The error is the reason why the file is not text.
+pub(crate) fn decode_lossy(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    if is_malformed && encoding != UTF_8 {
+        return Err("it begins as UTF-16 but is not valid UTF-16; save it as UTF-8");
+    }
+    if text.contains('\0') {
+        return Err("it contains zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8");
+    }
+    Ok(text)
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Charset {
-    #[default]
-    Utf8,
-    /// Java reads every file this way. It keeps the bytes of comments in GBK and other legacy encodings.
-    Latin1,
-    Utf16 {
-        big_endian: bool,
-    },
-}
-
-const MARKS: [(&[u8], Charset); 3] = [
-    (b"\xef\xbb\xbf", Charset::Utf8),
-    (b"\xfe\xff", Charset::Utf16 { big_endian: true }),
-    (b"\xff\xfe", Charset::Utf16 { big_endian: false }),
-];
-
-impl Encoding {
-    /// The text of a file without its byte order mark. The error is the reason why it is not text.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<(String, Encoding), String> {
-        let (mark, mut charset) = MARKS.into_iter().find(|(mark, _)| bytes.starts_with(mark)).unwrap_or_default();
-        let bytes = &bytes[mark.len()..];
-        let text = if let Charset::Utf16 { big_endian } = charset {
-            let unit = |pair: &[u8; 2]| u16::from_be_bytes(ordered(*pair, big_endian));
-            let units: Vec<u16> = bytes.as_chunks::<2>().0.iter().map(unit).collect();
-            match String::from_utf16(&units) {
-                Ok(text) if bytes.len().is_multiple_of(2) => text,
-                _ => return Err("it begins as UTF-16 but is not valid UTF-16; save it as UTF-8".to_owned()),
-            }
-        } else if let Ok(text) = std::str::from_utf8(bytes) {
-            text.to_owned()
-        } else {
-            charset = Charset::Latin1;
-            bytes.iter().copied().map(char::from).collect()
-        };
-        if text.contains('\0') {
-            return Err("it contains zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8".to_owned());
-        }
-        Ok((text, Encoding { mark, charset }))
-    }
-
-    /// Decodes a file that is never written back. In a legacy encoding, each byte above 127 becomes U+FFFD.
-    #[cfg(feature = "operations")]
-    pub(crate) fn decode_lossy(bytes: &[u8]) -> Result<String, String> {
-        let (text, Encoding { charset, .. }) = Encoding::decode(bytes)?;
-        Ok(if charset == Charset::Latin1 { text.replace(|letter: char| !letter.is_ascii(), "\u{fffd}") } else { text })
-    }
-
-    /// The bytes of a file with this text. The error names a character that the encoding lacks.
-    pub(crate) fn encode(self, text: &str) -> Result<Vec<u8>, String> {
-        let mut bytes = self.mark.to_vec();
-        match self.charset {
-            Charset::Utf8 => bytes.extend(text.bytes()),
-            Charset::Latin1 => {
-                for c in text.chars() {
-                    bytes.push(u8::try_from(c).map_err(|_| format!("it is not UTF-8 and cannot hold `{c}`"))?);
-                }
-            }
-            Charset::Utf16 { big_endian } => {
-                bytes.extend(text.encode_utf16().flat_map(|unit| ordered(unit.to_be_bytes(), big_endian)));
-            }
-        }
-        Ok(bytes)
+/// Like [`decode_lossy`], but all of the file has to be text.
+pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    let text = decode_lossy(bytes)?;
+    match text.lines().position(|line| line.contains(char::REPLACEMENT_CHARACTER)) {
+        Some(at) => Err(not_text(at + 1)),
+        None => Ok(text),
     }
 }
 
-/// Converts between big-endian and the file's byte order.
-fn ordered([first, second]: [u8; 2], big_endian: bool) -> [u8; 2] {
-    if big_endian { [first, second] } else { [second, first] }
+/// The reason to refuse a file that has U+FFFD in this line.
+pub(crate) fn not_text(line: usize) -> String {
+    format!("line {line} is in another encoding, such as GBK; save it as UTF-8")
+}
+
+/// Encodes `edited`, a new text for the file `original`, in that file's encoding. Unchanged lines keep their bytes,
+/// even those that are not UTF-8.
+pub(crate) fn encode_like(original: &[u8], edited: &str) -> Vec<u8> {
+    let (encoding, mark_len) = Encoding::for_bom(original).unwrap_or((UTF_8, 0));
+    let (mark, original) = original.split_at(mark_len);
+    let mut bytes = mark.to_vec();
+    if encoding != UTF_8 {
+        // encoding_rs does not write UTF-16.
+        let units = edited.encode_utf16().map(|unit| if encoding == UTF_16BE { unit } else { unit.swap_bytes() });
+        bytes.extend(units.flat_map(u16::to_be_bytes));
+        return bytes;
+    }
+    let old_lines = original.split(|byte| matches!(byte, b'\r' | b'\n'));
+    let mut unreadable = old_lines.filter(|line| str::from_utf8(line).is_err()).peekable();
+    for line in edited.split_inclusive(['\r', '\n']) {
+        let (content, end) = line.split_at(line.trim_end_matches(['\r', '\n']).len());
+        bytes.extend(unreadable.next_if(|old| String::from_utf8_lossy(old) == content).unwrap_or(content.as_bytes()));
+        bytes.extend(end.as_bytes());
+    }
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edit_keeps_the_bytes_of_each_comment_in_gbk() {
+        let original = b"# \xd6\xf7\r\na=1\r\n# \xb6\xa9\r\n# \xd6\xf7";
+        let edited = decode_lossy(original).unwrap().replace("a=1", "a=é");
+        assert_eq!(encode_like(original, &edited), b"# \xd6\xf7\r\na=\xc3\xa9\r\n# \xb6\xa9\r\n# \xd6\xf7");
+        assert_eq!(decode(b"a=1\nb=\xd6\xf7\n"), Err(not_text(2)));
+    }
 }

@@ -73,7 +73,7 @@ fn read_up_to<T: DeserializeOwned>(
     documents_max: usize,
     too_many: &str,
 ) -> Result<Vec<T>, YamlError> {
-    let text = &*with_spaces_before_comments(text.strip_prefix('\u{feff}').unwrap_or(text));
+    let text = &*with_spaces_before_comments(text);
     let documents = serde_saphyr::iter_from_str_with_options(text, options(text.len(), values_max, documents_max));
     let documents: Vec<T> =
         documents.take(documents_max + 1).collect::<Result<_, _>>().map_err(|error| explain(text, &error))?;

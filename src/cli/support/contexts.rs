@@ -1,7 +1,6 @@
 //! Named sets of connection options.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
@@ -10,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::login::Login;
 use crate::admin::Failure;
 use crate::admin::text::quoted;
+use crate::config::encoding;
 use crate::env::real;
 use crate::store::private_file;
 
@@ -35,12 +35,12 @@ impl Contexts {
     pub fn load() -> Result<Contexts> {
         let disk = real::env().disk;
         let Some(path) = Contexts::path().filter(|path| disk.exists(path)) else { return Ok(Contexts::default()) };
-        let read = disk.read_to_end(&path, FILE_BYTES_MAX).and_then(|bytes| match bytes.trim_ascii_start() {
-            [] => Ok(Contexts::default()),
-            json => serde_json::from_slice(json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json))
-                .map_err(|error| std::io::Error::new(ErrorKind::InvalidData, error)),
-        });
-        read.with_context(|| format!("cannot read the contexts in {}", path.display()))
+        let unreadable = || format!("cannot read the contexts in {}", path.display());
+        let bytes = disk.read_to_end(&path, FILE_BYTES_MAX).with_context(unreadable)?;
+        match encoding::decode(&bytes).map_err(anyhow::Error::msg).with_context(unreadable)?.trim_ascii_start() {
+            "" => Ok(Contexts::default()),
+            json => serde_json::from_str(json).with_context(unreadable),
+        }
     }
 
     pub fn save(&self) -> Result<()> {

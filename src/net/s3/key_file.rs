@@ -15,9 +15,8 @@ const SECRET_LENGTHS: RangeInclusive<usize> = 8..=99;
 
 /// Parses the credentials file. The error never quotes its content.
 pub(super) fn parse(bytes: &[u8]) -> Result<Credentials, String> {
-    let text = String::from_utf8_lossy(bytes);
-    let all_lines: Vec<&str> =
-        text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let (text, ..) = encoding_rs::UTF_8.decode(bytes);
+    let all_lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let lines: Vec<&str> = all_lines.iter().copied().filter(|line| !is_comment(line)).collect();
     match (&all_lines[..], lines.first()) {
         (_, Some(first)) if first.starts_with('[') || is_assignment(first) => by_names(&lines),

@@ -29,16 +29,7 @@ pub trait ConfigFile: DeserializeOwned + Serialize {
 
 /// Reads JSON as an editor may have saved it: in UTF-8 with or without a byte order mark, or in UTF-16 with one.
 pub(crate) fn from_file<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
-    let utf16 = |bytes: &[u8], high: usize| {
-        let units = bytes.as_chunks::<2>().0.iter().map(|unit| u16::from_be_bytes([unit[high], unit[1 - high]]));
-        from_slice(String::from_utf16_lossy(&units.collect::<Vec<_>>()).as_bytes())
-    };
-    match bytes {
-        [0xEF, 0xBB, 0xBF, text @ ..] => from_slice(text),
-        [0xFE, 0xFF, text @ ..] => utf16(text, 0),
-        [0xFF, 0xFE, text @ ..] => utf16(text, 1),
-        text => from_slice(text),
-    }
+    from_slice(encoding_rs::UTF_8.decode(bytes).0.as_bytes())
 }
 
 impl ConfigFile for TopicConfigSerializeWrapper {

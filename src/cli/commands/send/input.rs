@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use encoding_rs::{Encoding, UTF_8};
 use futures::stream;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
 
@@ -14,8 +15,6 @@ use crate::env::OpenMode;
 const LINE_MAX: u64 = BODY_MAX as u64 + 64 * 1024;
 /// The maximum length of a JSON line. An escape takes up to six bytes for one byte of text.
 const JSON_LINE_MAX: u64 = 6 * LINE_MAX;
-const UTF_8_BOM: &[u8] = b"\xEF\xBB\xBF";
-const UTF_16_BOMS: [&[u8]; 2] = [b"\xFF\xFE", b"\xFE\xFF"];
 const FILE_HINT: &str = "`-f FILE` sends a file as one message, byte for byte";
 
 /// A non-empty line of the input.
@@ -46,7 +45,7 @@ pub fn lines(input: impl AsyncBufRead + Unpin, is_json: bool) -> impl stream::St
 }
 
 fn text_of(raw: &[u8], number: u64, line_max: u64) -> Result<&[u8], Failure> {
-    if number == 1 && UTF_16_BOMS.iter().any(|bom| raw.starts_with(bom)) {
+    if number == 1 && Encoding::for_bom(raw).is_some_and(|(encoding, _)| encoding != UTF_8) {
         let failure = Failure::usage("standard input is UTF-16");
         return Err(failure.hint("convert it with `iconv -f UTF-16 -t UTF-8`").hint(FILE_HINT));
     }
@@ -61,7 +60,7 @@ fn text_of(raw: &[u8], number: u64, line_max: u64) -> Result<&[u8], Failure> {
         return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the maximum message size")));
     }
     // Files that were joined with `cat` can each have a byte order mark, so any line may start with one.
-    Ok(text.strip_prefix(UTF_8_BOM).unwrap_or(text))
+    Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text))
 }
 
 /// Reads a whole file as a message body; `-` is standard input.

@@ -15,6 +15,7 @@ use super::init::{
 use crate::admin::Failure;
 use crate::admin::text::{quoted, words};
 use crate::cli::support::output::{say, tell};
+use crate::config::encoding;
 use crate::env::{Env, real};
 use crate::net::tls::Authority;
 
@@ -154,7 +155,8 @@ impl AddArgs {
 
 fn read(env: &Env, file: &Path) -> Result<String> {
     let unreadable = || format!("cannot read {}", file.display());
-    String::from_utf8(env.disk.read_to_end(file, FILE_BYTES_MAX).with_context(unreadable)?).with_context(unreadable)
+    let bytes = env.disk.read_to_end(file, FILE_BYTES_MAX).with_context(unreadable)?;
+    Ok(encoding::decode(&bytes).map_err(anyhow::Error::msg).with_context(unreadable)?.into_owned())
 }
 
 /// The service address: that of the flag, or else that of `secure init`, which applies only to the replica groups of
@@ -172,7 +174,7 @@ fn service_address(env: &Env, args: &AddArgs) -> Result<Option<Node>> {
         return Ok(None);
     }
     let text = read(env, &file)?;
-    let text = text.trim_start_matches('\u{feff}').trim();
+    let text = text.trim();
     if text.is_empty() {
         return Ok(None);
     }
@@ -199,7 +201,7 @@ fn shared_names(env: &Env, args: &AddArgs) -> Result<Vec<String>> {
         return Ok(Vec::new());
     }
     let text = read(env, &file)?;
-    let names = text.trim_start_matches('\u{feff}').split_whitespace();
+    let names = text.split_whitespace();
     names.map(|it| name(it).map_err(|why| anyhow!("{}: `{it}`: {why}", file.display()))).collect()
 }
 

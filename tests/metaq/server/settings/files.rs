@@ -45,6 +45,8 @@ fn byte_order_marks_line_ends_and_utf_16_are_read() {
     for content in [utf_16("flushDiskType=SYNC_FLUSH\n", little_endian), b"\xff\xfea\0=".to_vec()] {
         assert_refused(&printed("broker", content, &[]), 1, &["UTF-16", "save it as UTF-8"]);
     }
+    let in_gbk = b"# \xd6\xf7\nstorePathRootDir=/\xd6\xf7\n";
+    assert_refused(&printed("broker", in_gbk, &[]), 1, &["line 2", "save it as UTF-8"]);
 }
 
 #[tokio::test]
