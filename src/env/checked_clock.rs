@@ -168,10 +168,6 @@ impl Clock for CheckedClock {
         self.machine.local_offset_seconds()
     }
 
-    fn local_offset_seconds_at(&self, time: Millis) -> i32 {
-        self.machine.local_offset_seconds_at(time)
-    }
-
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
         self.machine.sleep(duration)
     }

@@ -49,11 +49,6 @@ pub trait Clock: Send + Sync + 'static {
         0
     }
 
-    /// [`Clock::local_offset_seconds`] at another time; daylight saving time may make it differ.
-    fn local_offset_seconds_at(&self, _time: Millis) -> i32 {
-        self.local_offset_seconds()
-    }
-
     /// Completes once `duration` of monotonic time has passed. Resolution 1 ms.
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
 

@@ -3,6 +3,8 @@
 use std::sync::Once;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use jiff::Timestamp;
+
 use crate::env::{BoxFuture, Clock, Millis};
 
 /// Wall clock, monotonic clock and tokio's timers (1 ms ticks).
@@ -47,19 +49,7 @@ impl Clock for SystemClock {
                 tracing::warn!("{problem}; the hours of deleteWhen may not be those that you mean");
             }
         });
-        self.local_offset_seconds_at(self.now())
-    }
-
-    fn local_offset_seconds_at(&self, time: Millis) -> i32 {
-        let seconds = time.0.div_euclid(1000) as libc::time_t;
-        // SAFETY: localtime_r writes into the `tm` we own and keeps no reference; an all-zero `tm` is a valid value.
-        unsafe {
-            let mut local: libc::tm = std::mem::zeroed();
-            if libc::localtime_r(&seconds, &mut local).is_null() {
-                return 0;
-            }
-            local.tm_gmtoff as i32
-        }
+        Timestamp::from_millisecond(self.now().0).map_or(0, |now| super::local_zone().to_offset(now).seconds())
     }
 
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {

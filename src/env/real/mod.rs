@@ -25,7 +25,7 @@ mod zone;
 
 use std::sync::{Arc, LazyLock};
 
-pub(crate) use self::zone::zone_problem;
+pub(crate) use self::zone::{local_zone, zone_problem};
 use super::own_servers::OwnServers;
 use super::{Descriptors, Env};
 

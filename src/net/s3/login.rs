@@ -7,9 +7,9 @@ use std::time::Duration;
 use aws_credential_types::Credentials;
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, Uri};
+use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use serde::Deserialize;
-use time::format_description::well_known::Rfc3339;
 
 use super::endpoint::{Endpoint, Way};
 use super::{encoded, errors, key_file, text_of};
@@ -184,7 +184,7 @@ impl Issued {
             tracing::warn!("the Expiration of the bucket's access key is no ISO 8601 time; renewing the key hourly");
         }
         let lifetime_ms =
-            expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.unix_timestamp() * 1_000).since(env.clock.now()));
+            expiration.map_or(2 * RENEW_MS_MAX, |at| Millis(at.as_second() * 1_000).since(env.clock.now()));
         let now = env.clock.monotonic_ms();
         Issued {
             credentials: key.credentials(),
@@ -202,11 +202,9 @@ impl Issued {
 }
 
 /// RFC 3339, or the same with an offset such as `+0800` or `+08`. A time without an offset is in UTC.
-fn parse_time(text: &str) -> Option<time::OffsetDateTime> {
+fn parse_time(text: &str) -> Option<Timestamp> {
     let text = text.trim();
-    let (front, minutes) = text.split_at_checked(text.len().checked_sub(2)?)?;
-    let forms = [text.to_owned(), format!("{text}Z"), format!("{front}:{minutes}"), format!("{text}:00")];
-    forms.iter().find_map(|form| time::OffsetDateTime::parse(form, &Rfc3339).ok())
+    text.parse().or_else(|_| format!("{text}Z").parse()).ok()
 }
 
 impl Issuer {
@@ -308,7 +306,7 @@ mod tests {
     fn an_expiration_is_read_in_the_forms_of_iso_8601() {
         for clock in ["00:00:00Z", "00:00:00", "00:00:00.000+0000", "08:00:00+0800", "08:00:00+08", "08:00:00+08:00"] {
             let read = parse_time(&format!("2020-01-01T{clock}"));
-            assert_eq!(read.map(|time| time.unix_timestamp()), Some(1_577_836_800), "{clock}");
+            assert_eq!(read.map(|time| time.as_second()), Some(1_577_836_800), "{clock}");
         }
         assert_eq!(parse_time("tomorrow"), None);
     }

@@ -21,7 +21,6 @@ use http::{Method, Request, Response};
 use http_body_util::Full;
 use md5::{Digest, Md5};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use time::format_description::well_known::Rfc3339;
 
 use self::endpoint::Endpoint;
 pub(crate) use self::endpoint::Way;
@@ -164,10 +163,10 @@ pub(crate) fn parse_listing(bytes: &[u8], prefix: &str) -> Option<(Vec<Listed>, 
     let document = roxmltree::Document::parse(std::str::from_utf8(bytes).ok()?).ok()?;
     let root = Some(document.root_element()).filter(|root| root.tag_name().name() == "ListBucketResult")?;
     let listed = |entry| {
-        let modified = time::OffsetDateTime::parse(text_of(entry, "LastModified")?, &Rfc3339).ok()?;
+        let modified: jiff::Timestamp = text_of(entry, "LastModified")?.parse().ok()?;
         let name = text_of(entry, "Key")?.strip_prefix(prefix)?.to_owned();
         let len = text_of(entry, "Size")?.parse().ok()?;
-        Some(Listed { name, len, modified: Millis(modified.unix_timestamp() * 1_000) })
+        Some(Listed { name, len, modified: Millis(modified.as_second() * 1_000) })
     };
     let all =
         root.children().filter(|child| child.tag_name().name() == "Contents").map(listed).collect::<Option<_>>()?;

@@ -1,7 +1,8 @@
 //! Names of index files: the local time at which they were made, `yyyyMMddHHmmssSSS`.
 
-use time::macros::format_description;
-use time::{Duration, OffsetDateTime, PrimitiveDateTime, UtcOffset};
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::env::Millis;
 
@@ -25,44 +26,31 @@ pub(super) fn is_index_name(name: &str) -> bool {
     name.len() == DIGITS && name.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn local_time(now: Millis, utc_offset_seconds: i32) -> PrimitiveDateTime {
-    let utc =
-        OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(now.0)).unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    let offset = UtcOffset::from_whole_seconds(utc_offset_seconds).unwrap_or(UtcOffset::UTC);
-    let local = utc.checked_to_offset(offset).unwrap_or(utc);
-    PrimitiveDateTime::new(local.date(), local.time())
+fn local_time(now: Millis, utc_offset_seconds: i32) -> DateTime {
+    let instant = Timestamp::from_millisecond(now.0).unwrap_or(Timestamp::UNIX_EPOCH);
+    Offset::from_seconds(utc_offset_seconds).unwrap_or(Offset::UTC).to_datetime(instant)
 }
 
-fn format(at: PrimitiveDateTime) -> String {
-    // A time before year 0 or after 9999 cannot be named; its digits do not matter, they only have to be digits.
-    at.format(format_description!("[year][month][day][hour][minute][second][subsecond digits:3]"))
-        .ok()
-        .filter(|name| is_index_name(name))
-        .unwrap_or_else(|| "0".repeat(DIGITS))
+fn format(at: DateTime) -> String {
+    // A time before year 0 cannot be named; its digits do not matter, they only have to be digits.
+    let name = at.strftime("%Y%m%d%H%M%S%3f").to_string();
+    if is_index_name(&name) { name } else { "0".repeat(DIGITS) }
 }
 
 /// Returns the file name one millisecond after `name`, or the next number if `name` is not a valid time.
 fn successor(name: &str) -> String {
     let number = name.parse::<u64>().unwrap_or(0);
     parse(number)
-        .and_then(|at| at.checked_add(Duration::milliseconds(1)))
+        .and_then(|at| at.checked_add(SignedDuration::from_millis(1)).ok())
         .map(format)
         .filter(|next| **next > *name)
         .unwrap_or_else(|| format!("{:0DIGITS$}", number + 1))
 }
 
-fn parse(number: u64) -> Option<PrimitiveDateTime> {
-    let digits = |divisor: u64, modulus: u64| number / divisor % modulus;
-    let month = time::Month::try_from(digits(100_000_000_000, 100) as u8).ok()?;
-    let year = (number / 10_000_000_000_000) as i32;
-    let date = time::Date::from_calendar_date(year, month, digits(1_000_000_000, 100) as u8).ok()?;
-    let of_day = time::Time::from_hms_milli(
-        digits(10_000_000, 100) as u8,
-        digits(100_000, 100) as u8,
-        digits(1000, 100) as u8,
-        digits(1, 1000) as u16,
-    );
-    Some(PrimitiveDateTime::new(date, of_day.ok()?))
+fn parse(number: u64) -> Option<DateTime> {
+    let year = (number / 10u64.pow(13)) as i16;
+    let [month, day, hour, minute, second] = [11, 9, 7, 5, 3].map(|place| (number / 10u64.pow(place) % 100) as i8);
+    DateTime::new(year, month, day, hour, minute, second, (number % 1000) as i32 * 1_000_000).ok()
 }
 
 #[cfg(test)]

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use jiff::{Span, SpanRelativeTo};
+
 /// The longest timeout, a century. Longer ones are cut to it, so that adding one to a clock cannot overflow.
 const TIMEOUT_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// Parses one or more numbers with units into milliseconds. Months and years are not accepted, since they have no fixed
-/// length.
+/// length. jiff reads only the units: its own format has no `1.5d`, and takes the time `09:30:05` for a duration.
 pub fn duration_of(text: &str) -> Option<i64> {
     let mut rest = text.trim();
     let mut total = None;
@@ -36,15 +38,9 @@ pub fn seconds_f64(text: &str) -> Result<f64, String> {
 }
 
 fn unit_ms(unit: &str) -> Option<i64> {
-    Some(match unit {
-        "ms" | "millisecond" | "milliseconds" => 1,
-        "s" | "sec" | "secs" | "second" | "seconds" => 1000,
-        "m" | "min" | "mins" | "minute" | "minutes" => 60_000,
-        "h" | "hr" | "hour" | "hours" => 3_600_000,
-        "d" | "day" | "days" => 86_400_000,
-        "w" | "week" | "weeks" => 7 * 86_400_000,
-        _ => return None,
-    })
+    let one: Span = format!("1 {unit}").parse().ok()?;
+    let millis = one.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.as_millis();
+    i64::try_from(millis).ok().filter(|millis| *millis > 0)
 }
 
 /// A decimal number times `unit`, rounded down.

@@ -4,20 +4,17 @@ mod duration;
 mod read;
 mod zone;
 
-use time::OffsetDateTime;
-use time::format_description::BorrowedFormatItem;
-use time::macros::format_description;
+use jiff::Timestamp;
+use jiff::tz::{AmbiguousOffset, Offset};
 
 pub use self::duration::{duration_of, seconds, seconds_f64};
 pub use self::read::{TIME_DIGITS_MIN, time_meant_by};
-use self::zone::Instants;
 pub use self::zone::Zone;
+use self::zone::millis_of;
 use crate::admin::Failure;
 use crate::env::Millis;
 
 const DAY_MS: i64 = 86_400_000;
-const SHOWN: &[BorrowedFormatItem<'_>] =
-    format_description!("[year]-[month]-[day] [hour]:[minute]:[second].[subsecond digits:3]");
 
 /// A time of the command line, which may be relative to now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,26 +76,31 @@ impl When {
 
 fn instant_of(local: i64, zone: Zone) -> Result<Millis, Failure> {
     let written = || text(Millis(local), Zone::UTC);
-    match zone.instants(local) {
-        Instants::One(instant) => Ok(instant),
+    let instant = |offset| Millis(local - millis_of(offset));
+    let shown = |offset| zoned_text(instant(offset), zone);
+    // The last day of the year 9999 is beyond jiff's instants, and its offset does not matter.
+    let Ok(as_utc) = Timestamp::from_millisecond(local) else { return Ok(Millis(local)) };
+    match (zone.0)().to_ambiguous_timestamp(Offset::UTC.to_datetime(as_utc)).offset() {
+        AmbiguousOffset::Unambiguous { offset } => Ok(instant(offset)),
         // Some zones change at midnight. A date still means the first instant of its day.
-        Instants::Two(first, _) | Instants::Skipped(first) if local % DAY_MS == 0 => Ok(first),
-        Instants::Two(first, second) => {
-            let failure = Failure::usage(format!("{} occurs twice in this time zone: clocks are set back", written()));
-            Err(failure.hint(format!("write `{}` or `{}`", zoned_text(first, zone), zoned_text(second, zone))))
+        AmbiguousOffset::Fold { before, .. } | AmbiguousOffset::Gap { before, .. } if local % DAY_MS == 0 => {
+            Ok(instant(before))
         }
-        Instants::Skipped(instant) => {
+        AmbiguousOffset::Fold { before, after } => {
+            let failure = Failure::usage(format!("{} occurs twice in this time zone: clocks are set back", written()));
+            Err(failure.hint(format!("write `{}` or `{}`", shown(before), shown(after))))
+        }
+        AmbiguousOffset::Gap { before, .. } => {
             let failure = Failure::usage(format!("{} does not occur in this time zone: clocks skip it", written()));
-            Err(failure.hint(format!("write another time, such as `{}`", zoned_text(instant, zone))))
+            Err(failure.hint(format!("write another time, such as `{}`", shown(before))))
         }
     }
 }
 
 /// Formats a time in `zone` for display.
 pub fn text(time: Millis, zone: Zone) -> String {
-    let local = time.plus(zone.offset_ms(time));
-    let moment = OffsetDateTime::from_unix_timestamp_nanos(i128::from(local.0) * 1_000_000).ok();
-    moment.and_then(|moment| moment.format(SHOWN).ok()).unwrap_or_else(|| time.0.to_string())
+    let Ok(instant) = Timestamp::from_millisecond(time.0) else { return time.0.to_string() };
+    (zone.0)().to_datetime(instant).strftime("%Y-%m-%d %H:%M:%S.%3f").to_string()
 }
 
 /// Formats a time with its offset from UTC, in a form that commands accept as input.
@@ -122,12 +124,14 @@ pub fn span(millis: i64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jiff::tz::TimeZone;
+
     use super::*;
 
     #[test]
     fn times_are_read_as_people_write_them() {
         let now = Millis(1_764_000_000_000);
-        let zone = Zone(|_| 3600);
+        let zone = Zone(|| TimeZone::fixed(Offset::constant(1)));
         let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
         let forms: [(&str, &[&str]); 9] = [
             ("17:00:00.000", &["now", "1764000000000", "@1764000000", "@1764000000000ms", "20251124170000"]),
@@ -145,8 +149,23 @@ mod tests {
                 assert_eq!(at(form), format!("2025-11-24 {clock}"), "{form}");
             }
         }
+        assert_eq!(at("1.5d"), "2025-11-23 05:00:00.000");
         assert_eq!(at("1w"), "2025-11-17 17:00:00.000");
-        for wrong in ["", "soon", "5x", "1M", "1h30", "2025-13-01", "2025-02-30", "25:00", "01/02/2025", "1:00+é1é"] {
+        for wrong in [
+            "",
+            "soon",
+            "5x",
+            "1M",
+            "1mo",
+            "1y",
+            "1us",
+            "1h30",
+            "2025-13-01",
+            "2025-02-30",
+            "25:00",
+            "01/02/2025",
+            "1:00+é1é",
+        ] {
             assert!(wrong.parse::<When>().is_err(), "{wrong}");
         }
         for (wrong, hint) in [("20200101", "`2020-01-01`"), ("1577836800", "`@1577836800`"), ("202001010930", "09:30")]
@@ -158,14 +177,15 @@ mod tests {
 
     #[test]
     fn a_day_whose_midnight_is_skipped_begins_at_the_change() {
-        let zone = Zone(|instant| if instant.0 < DAY_MS { 0 } else { 3600 });
+        // Summer time begins at the midnight of each year's second day.
+        let zone = Zone(|| TimeZone::posix("WET0WEST,J2/0,J300").unwrap());
         let day = "1970-01-02".parse::<When>().unwrap();
         assert_eq!(day.resolve(Millis(0), zone).unwrap(), Millis(DAY_MS));
     }
 
     #[test]
     fn today_and_yesterday_begin_at_the_local_midnight() {
-        let zone = Zone(|_| 3600);
+        let zone = Zone(|| TimeZone::fixed(Offset::constant(1)));
         let now = Millis(1_764_000_000_000);
         let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
         assert_eq!([at("today"), at("yesterday")], ["2025-11-24 00:00:00.000", "2025-11-23 00:00:00.000"]);

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use time::{Date, Month};
+use jiff::civil::Date;
 
 use super::{When, duration_of};
 use crate::env::Millis;
@@ -134,9 +134,9 @@ fn without_offset(text: &str) -> Option<(&str, Option<i64>)> {
 /// The midnight of `2026-11-30`, `2026/11/30` or `2026.11.30`, in milliseconds as if it were UTC.
 fn date(text: &str) -> Option<i64> {
     let [year, month, day] = text.split(['-', '/', '.']).collect::<Vec<_>>()[..] else { return None };
-    let month = Month::try_from(field(month, 1..=2, 1..=12)? as u8).ok()?;
-    let date = Date::from_calendar_date(field(year, 4..=4, 0..=9999)? as i32, month, field(day, 1..=2, 1..=31)? as u8);
-    Some(date.ok()?.midnight().assume_utc().unix_timestamp() * 1000)
+    let year = field(year, 4..=4, 0..=9999)? as i16;
+    let date = Date::new(year, field(month, 1..=2, 1..=12)? as i8, field(day, 1..=2, 1..=31)? as i8).ok()?;
+    Some(date.duration_since(Date::constant(1970, 1, 1)).as_secs() * 1000)
 }
 
 /// Milliseconds since midnight of `9:30`, `09:30:05`, `09:30:05.5`, `09:30:05,500` or RocketMQ's `09:30:05:500`.

@@ -122,14 +122,14 @@ impl Screen {
         let terminal = io::stdout().is_terminal();
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_none_or(|terminal| terminal == "dumb");
-        let zone = Zone(|instant| {
+        let zone = Zone(|| {
             static CHECKED: Once = Once::new();
             CHECKED.call_once(|| {
                 if let Some(problem) = Zone::local_problem() {
                     tell!("warning: {problem}; the times shown may be hours off");
                 }
             });
-            (Zone::LOCAL.0)(instant)
+            (Zone::LOCAL.0)()
         });
         Screen { zone, styled: terminal && !plain, terminal }
     }
