@@ -247,24 +247,9 @@ pub fn nearest<'a>(key: &str, keys: impl Iterator<Item = &'a str>) -> Option<&'a
     if key.len() > KEY_BYTES_MAX {
         return None;
     }
-    let distance_to = |candidate: &&str| distance(&key.to_lowercase(), &candidate.to_lowercase());
+    let distance_to = |candidate: &&str| strsim::levenshtein(&key.to_lowercase(), &candidate.to_lowercase());
     let (distance, nearest) = keys.map(|candidate| (distance_to(&candidate), candidate)).min()?;
     (distance <= 2.max(key.len() / 4)).then_some(nearest)
-}
-
-/// The edit distance (Levenshtein) between `a` and `b`.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (line, left) in a.chars().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], line + 1);
-        for (column, right) in b.iter().enumerate() {
-            let replaced = diagonal + usize::from(left != *right);
-            diagonal = row[column + 1];
-            row[column + 1] = replaced.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[b.len()]
 }
 
 fn fields<S: Serialize>(settings: &S) -> Map<String, Value> {
@@ -277,14 +262,6 @@ fn fields<S: Serialize>(settings: &S) -> Map<String, Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn distances() {
-        assert_eq!(distance("brokerName", "brokerName"), 0);
-        assert_eq!(distance("brokrName", "brokerName"), 1);
-        assert_eq!(distance("", "abc"), 3);
-        assert_eq!(distance("kitten", "sitting"), 3);
-    }
 
     #[test]
     fn slips_are_recognised_and_strangers_are_not() {

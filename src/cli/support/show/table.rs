@@ -1,5 +1,7 @@
 //! Lays out rows as a text table.
 
+use unicode_width::UnicodeWidthStr;
+
 use super::{Screen, bold};
 use crate::admin::record::{Cell, Listing};
 
@@ -24,14 +26,14 @@ pub fn lines(listing: &Listing, Screen { zone, styled, .. }: Screen) -> Vec<Stri
         .collect();
     let widths: Vec<usize> = (0..shown.len())
         .map(|at| {
-            let widest = texts.iter().map(|row| row[at].chars().count()).max().unwrap_or(0);
-            widest.min(WIDTH_MAX).max(listing.columns[shown[at]].title.chars().count())
+            let widest = texts.iter().map(|row| row[at].width()).max().unwrap_or(0);
+            widest.min(WIDTH_MAX).max(listing.columns[shown[at]].title.width())
         })
         .collect();
     let line = |cells: &mut dyn Iterator<Item = &str>| {
         let mut line = String::new();
         for (at, cell) in cells.enumerate() {
-            let blanks = " ".repeat(widths[at].saturating_sub(cell.chars().count()));
+            let blanks = " ".repeat(widths[at].saturating_sub(cell.width()));
             let (before, behind) = if right[at] { (blanks.as_str(), "") } else { ("", blanks.as_str()) };
             line.extend([before, cell, behind, GAP]);
         }
@@ -61,5 +63,12 @@ mod tests {
         let rows =
             vec![Lag { topic: "Orders", lag: 7, hidden: None }, Lag { topic: "a", lag: 1234, hidden: Some(true) }];
         assert_eq!(table(rows), ["TOPIC    LAG", "Orders     7", "a       1234"]);
+    }
+
+    #[test]
+    fn a_chinese_character_takes_two_columns() {
+        let rows = vec![Lag { topic: "订单表", lag: 7, hidden: None }, Lag { topic: "a", lag: 12, hidden: None }];
+        let table = lines(&rows.into(), Screen { styled: false, ..Screen::new() });
+        assert_eq!(table, ["TOPIC   LAG", "订单表    7", "a        12"]);
     }
 }
