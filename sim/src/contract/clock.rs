@@ -13,6 +13,7 @@ contracts! {
     wall_clock_goes_on: "the wall clock goes on while one sleeps",
     sleeps_end_in_order: "a shorter sleep ends first",
     a_dropped_sleep_is_gone: "a sleep can be dropped",
+    only_late_work_times_out: "a timeout ends work that is late, and none that is ready",
 }
 
 const STEP: Duration = Duration::from_millis(20);
@@ -61,4 +62,11 @@ async fn a_dropped_sleep_is_gone(place: Place) {
     drop(clock.sleep(Duration::from_secs(1_000)));
     clock.sleep(STEP).await;
     assert!(clock.monotonic() - began < Duration::from_secs(100));
+}
+
+async fn only_late_work_times_out(place: Place) {
+    let clock = place.server.clock;
+    assert_eq!(clock.timeout(Duration::ZERO, async { 1 }).await, Some(1));
+    assert_eq!(clock.timeout(STEP * 50, clock.sleep(STEP)).await, Some(()));
+    assert_eq!(clock.timeout(STEP, std::future::pending::<()>()).await, None);
 }

@@ -98,7 +98,7 @@ impl Definition {
         if bytes.len() > FILE_BYTES_MAX {
             return Err(wrong(format!("it has more than {} MiB; split it", FILE_BYTES_MAX >> 20)).into());
         }
-        let text = encoding::decode_lossy(bytes).map_err(|reason| wrong(reason.to_owned()))?;
+        let text = encoding::decode_lossy(bytes).map_err(|reason| wrong(reason.to_owned()))?.into_owned();
         let documents = yaml::read_all(&text, VALUES_MAX).map_err(|error| {
             if ["topicConfigTable", "subscriptionGroupTable"].iter().any(|key| text.contains(key)) {
                 wrong("it is a file of RocketMQ's; read it with `metaq cluster import topics FILE` and `metaq cluster import groups FILE`".to_owned())

@@ -230,7 +230,7 @@ fn meter_of(connection: &Connection, caller: Option<&Caller>) -> Result<Arc<Mete
 }
 
 fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Denied> {
-    let Some(mut seen) = connection.seen.as_ref().map(Mutex::lock) else { return Ok(None) };
+    let Some(mut seen) = connection.seen.as_ref().map(|seen| seen.lock()) else { return Ok(None) };
     let access = &connection.backend.node.access;
     access.refresh(&mut seen);
     let signed = Signed::of(all.authorization, all.date_time);

@@ -4,8 +4,6 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{Either, select};
-
 use super::avoided::Health;
 use super::calls::Call;
 use super::keys;
@@ -124,7 +122,7 @@ impl<'a> Targets<'a> {
     }
 
     /// Awaits a send, and makes later sends avoid its master if it is slow.
-    pub(super) async fn watch<T>(&self, broker_name: &str, send: impl Future<Output = T> + Unpin) -> T {
+    pub(super) async fn watch<T>(&self, broker_name: &str, mut send: impl Future<Output = T> + Unpin) -> T {
         if self.all.len() == 1 || self.is_limited() {
             return send.await;
         }
