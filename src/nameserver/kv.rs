@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::maps::CollectMap;
-use crate::proto::body::{JsonError, from_slice, to_vec, to_vec_pretty};
+use crate::proto::body::{to_vec, to_vec_pretty};
 
 /// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, its key queues.
 pub const ORDER_TOPIC_CONFIG: &str = crate::proto::message::system::ORDER_TOPIC_CONFIG;
@@ -39,8 +39,8 @@ pub struct KvConfig {
 impl KvConfig {
     /// Reads the text of `kvConfig.json`: `{"configTable":{"<namespace>":{"<key>":"<value>"}}}`.
     #[cfg(feature = "internals")]
-    pub fn parse(text: &str) -> Result<Self, JsonError> {
-        from_slice(text.as_bytes())
+    pub fn parse(text: &str) -> Result<Self, crate::proto::body::JsonError> {
+        crate::proto::body::from_slice(text.as_bytes())
     }
 
     /// The text to write to `kvConfig.json`.

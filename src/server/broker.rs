@@ -15,7 +15,9 @@ use super::run::{Run, Setup};
 use super::runs::{Runs, Watched};
 use super::security;
 use super::settings::at_start;
-use crate::actors::failover::{Failover, FailoverStatus};
+use crate::actors::failover::Failover;
+#[cfg(feature = "internals")]
+use crate::actors::failover::FailoverStatus;
 use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
 use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
@@ -154,6 +156,7 @@ impl BrokerHandle {
     }
 
     /// The listen address for replication to slaves (the HA port); `None` if that port was taken.
+    #[cfg(feature = "internals")]
     pub fn ha_address(&self) -> Option<SocketAddr> {
         self.runs.current_run().replication.master.as_ref().map(HaMasterHandle::address)
     }
@@ -163,7 +166,8 @@ impl BrokerHandle {
         self.runs.current_run().replication.ha.status()
     }
 
-    /// The broker's metrics in Prometheus's text format, for a program that serves them itself. It may read the disk.
+    /// The broker's metrics in Prometheus's text format. It may read the disk.
+    #[cfg(feature = "internals")]
     pub fn metrics(&self) -> String {
         let mut report = Report::default();
         add_broker(&mut report, &self.backend(), None);
@@ -176,6 +180,7 @@ impl BrokerHandle {
     }
 
     /// The broker's state in its replica group; `None` without failover.
+    #[cfg(feature = "internals")]
     pub fn failover_status(&self) -> Option<FailoverStatus> {
         let standing = self.runs.setup.failover.as_ref()?.standing();
         let run = self.runs.current_run();

@@ -1,10 +1,8 @@
 //! The failover state of a broker: its phase, and its view of the replica group.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::proto::controller::{Group, Member};
-use crate::store::epoch::Epochs;
 
 /// What a broker under automatic failover does at present.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -91,7 +89,7 @@ impl Standing {
     }
 }
 
-/// A snapshot of a broker's failover state and log positions, for the simulator's checks and for metrics.
+/// A snapshot of a broker's failover state and log positions, for the simulator's checks.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 #[cfg(feature = "internals")]
@@ -99,9 +97,9 @@ pub struct FailoverStatus {
     /// The broker's phase and its view of the replica group.
     pub standing: Standing,
     /// At a master: its epoch, and the members that must acknowledge a write, including itself.
-    pub counted: Option<(i32, BTreeSet<u64>)>,
+    pub counted: Option<(i32, std::collections::BTreeSet<u64>)>,
     /// The epoch history of the broker's log.
-    pub epochs: Arc<Epochs>,
+    pub epochs: Arc<crate::store::epoch::Epochs>,
     /// The end of the broker's log.
     pub end: u64,
     /// The confirmed position (high watermark). Consumers may read up to it.
