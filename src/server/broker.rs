@@ -18,11 +18,10 @@ use super::settings::at_start;
 use crate::actors::failover::Failover;
 #[cfg(feature = "internals")]
 use crate::actors::failover::FailoverStatus;
-use crate::actors::ha::{HaMasterHandle, HaStatus, StandbyCopy};
+use crate::actors::ha::{HaStatus, StandbyCopy};
 use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::{Env, Listener, Published, TaskScope};
 use crate::frontend::Backend;
-use crate::frontend::metrics::{Report, add_broker};
 use crate::proto::controller::Group;
 
 /// A running broker.
@@ -158,7 +157,7 @@ impl BrokerHandle {
     /// The listen address for replication to slaves (the HA port); `None` if that port was taken.
     #[cfg(feature = "internals")]
     pub fn ha_address(&self) -> Option<SocketAddr> {
-        self.runs.current_run().replication.master.as_ref().map(HaMasterHandle::address)
+        self.runs.current_run().replication.master.as_ref().map(|master| master.address())
     }
 
     /// The current state of replication.
@@ -169,6 +168,7 @@ impl BrokerHandle {
     /// The broker's metrics in Prometheus's text format. It may read the disk.
     #[cfg(feature = "internals")]
     pub fn metrics(&self) -> String {
+        use crate::frontend::metrics::{Report, add_broker};
         let mut report = Report::default();
         add_broker(&mut report, &self.backend(), None);
         report.into_text()
