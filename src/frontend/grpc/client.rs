@@ -380,14 +380,10 @@ impl Client {
 
     /// Queues a command on the client's Telemetry stream. Fails if there is none, or the client does not read it.
     pub(super) fn push(&self, command: &TelemetryCommand) -> Result<(), CallError> {
-        self.push_framed(frame::encode(command))
-    }
-
-    pub(super) fn push_framed(&self, command: Vec<u8>) -> Result<(), CallError> {
         let (commands, responses) = self.state.lock().commands.clone().ok_or(CallError::Closed)?;
         if responses.is_full() {
             return Err(CallError::Busy);
         }
-        commands.try_send(responses.count(command, None)).map_err(|_| CallError::Busy)
+        commands.try_send(responses.count(frame::encode(command), None)).map_err(|_| CallError::Busy)
     }
 }

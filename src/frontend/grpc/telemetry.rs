@@ -28,8 +28,9 @@ use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::kinds::client_type;
 use crate::proto::grpc::{
     CustomizedBackoff, ExponentialBackoff, Method, Metric, Publishing, RetryPolicy, Settings, Status, Subscription,
-    TelemetryCommand, Time, frame, inbound, lite,
+    TelemetryCommand, Time, frame, inbound,
 };
+use crate::proto::message::lite::NAME_BYTES_MAX;
 use crate::proto::remoting::Language;
 
 const COMMAND_BYTES_MAX: usize = 1 << 20;
@@ -142,23 +143,20 @@ async fn complete(call: &mut Call, mut settings: Settings) -> Result<Vec<u8>, St
         ));
     }
     let kept = KEPT_BYTES.0 * settings.encoded_len() + KEPT_BYTES.1 * topics;
-    let (policy, lite_quota) = match (settings.client_type, &mut settings.publishing, &mut settings.subscription) {
+    let policy = match (settings.client_type, &mut settings.publishing, &mut settings.subscription) {
         (Some(client_type::PULL_CONSUMER), ..) => {
             return Err(Status::refusal(code::NOT_IMPLEMENTED, "pull consumers are not supported over gRPC"));
         }
-        (_, Some(publishing), None) => (producer(call, publishing, kept).await?, None),
+        (_, Some(publishing), None) => producer(call, publishing, kept).await?,
         (kind, None, Some(subscription)) => consumer(call, kind.unwrap_or_default(), subscription, kept).await?,
         _ => return Err(Status::refusal(code::BAD_REQUEST, "settings need either `publishing` or `subscription`")),
     };
     let settings = Settings { backoff_policy: Some(policy), metric: Some(Metric::default()), ..settings };
-    Ok(match lite_quota {
-        Some(quota) => lite::settings_reply(&settings, quota),
-        None => frame::encode(&TelemetryCommand {
-            status: Some(Status::ok()),
-            settings: Some(settings),
-            ..TelemetryCommand::default()
-        }),
-    })
+    Ok(frame::encode(&TelemetryCommand {
+        status: Some(Status::ok()),
+        settings: Some(settings),
+        ..TelemetryCommand::default()
+    }))
 }
 
 async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> Result<RetryPolicy, Status> {
@@ -180,7 +178,7 @@ async fn consumer(
     client_kind: i32,
     subscription: &mut Subscription,
     kept: usize,
-) -> Result<(RetryPolicy, Option<usize>), Status> {
+) -> Result<RetryPolicy, Status> {
     let group = call.group(&subscription.group)?;
     let mut all = Vec::new();
     for entry in &subscription.subscriptions {
@@ -214,7 +212,9 @@ async fn consumer(
     subscription.fifo = Some(config.consume_message_orderly || lite_quota.is_some());
     subscription.receive_batch_size = Some(BATCH_MAX as i32);
     subscription.long_polling_timeout = Some(Time::of_ms(POLL_MS_MAX));
-    Ok((retry_policy(config, call.client.language), lite_quota))
+    subscription.lite_subscription_quota = lite_quota.map(|quota| i32::try_from(quota).unwrap_or(i32::MAX));
+    subscription.max_lite_topic_size = lite_quota.map(|_| NAME_BYTES_MAX as i32);
+    Ok(retry_policy(config, call.client.language))
 }
 
 async fn group_config(call: &Call, group: &str, topic: Option<&str>) -> Result<SubscriptionGroupConfig, Status> {

@@ -114,6 +114,10 @@ messages! {
     Nonce {
         1 nonce: String = (string),
     }
+    /// Tells a client that it is no longer subscribed to a lite topic.
+    UnsubscribeLite {
+        1 lite_topic: String = (string),
+    }
     ThreadStackTrace {
         1 nonce: String = (string),
         2 thread_stack_trace: Option<String> = (string, optional),
@@ -170,6 +174,8 @@ messages! {
         3 fifo: Option<bool> = (bool, optional),
         4 receive_batch_size: Option<i32> = (int32, optional),
         5 long_polling_timeout: Option<Time> = (message, optional),
+        6 lite_subscription_quota: Option<i32> = (int32, optional),
+        7 max_lite_topic_size: Option<i32> = (int32, optional),
     }
     SubscriptionEntry {
         1 topic: Option<Resource> = (message, optional),

@@ -13,7 +13,6 @@ pub(crate) mod handles;
 pub(crate) mod headers;
 pub(crate) mod inbound;
 pub mod kinds;
-pub(crate) mod lite;
 mod messages;
 pub(crate) mod outbound;
 mod service;

@@ -190,5 +190,6 @@ messages! {
         5 recover_orphaned_transaction: Option<RecoverOrphanedTransaction> = (message, optional),
         6 print_thread_stack_trace: Option<Nonce> = (message, optional),
         7 verify_message: Option<VerifyMessage> = (message, optional),
+        9 unsubscribe_lite: Option<UnsubscribeLite> = (message, optional),
     }
 }

@@ -187,10 +187,11 @@ async fn a_new_subscriber_of_an_exclusive_group_displaces_the_old_one() {
         std::mem::swap(&mut scene.grpc, &mut other);
         assert_eq!(scene.code(&syncing(PARTIAL_ADD, &["a"])).await, code::OK);
         std::mem::swap(&mut scene.grpc, &mut other);
-        // The library's type lacks the field of this command. The Java SDK reads it in tests/interop.
-        assert_eq!(told.next(LIMIT).await.unwrap(), Some(TelemetryCommand::default()));
+        let unsubscribe_lite = Some(UnsubscribeLite { lite_topic: "a".into() });
+        let notice = Some(TelemetryCommand { unsubscribe_lite, ..TelemetryCommand::default() });
+        assert_eq!(told.next(LIMIT).await.unwrap(), notice);
         assert_eq!(scene.code(&syncing(COMPLETE_ADD, &["a"])).await, code::OK);
-        assert_eq!(told.next(LIMIT).await.unwrap(), Some(TelemetryCommand::default()));
+        assert_eq!(told.next(LIMIT).await.unwrap(), notice);
         scene.send(lite("a", "a1")).await;
         assert_eq!(receive(&scene).await, []);
         scene.grpc = other;

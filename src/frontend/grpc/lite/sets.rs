@@ -19,8 +19,9 @@ use crate::net::{CallError, Charge};
 use crate::ops::pop::lite::{self, Subscribe};
 use crate::proto::body::lite::{LiteAction, LiteSubscription, LiteSubscriptionBody, Start};
 use crate::proto::body::{TopicRouteData, to_vec};
-use crate::proto::grpc::lite::unsubscribe_command;
-use crate::proto::grpc::{OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest, code, inbound};
+use crate::proto::grpc::{
+    OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest, TelemetryCommand, UnsubscribeLite, code, inbound,
+};
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::NEW_SET;
 use crate::proto::remoting::{Command, Language, request};
@@ -199,7 +200,8 @@ pub(in super::super) fn displaced(client: &Client, name: &str) -> Result<(), Cal
         displaced.extend(inbound::lite_topic(name).ok().map(Arc::from));
     }
     drop(displaced);
-    client.push_framed(unsubscribe_command(name))
+    let unsubscribe_lite = Some(UnsubscribeLite { lite_topic: name.to_owned() });
+    client.push(&TelemetryCommand { unsubscribe_lite, ..TelemetryCommand::default() })
 }
 
 fn start_of(option: &OffsetOption) -> Option<Start> {
