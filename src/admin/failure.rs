@@ -2,8 +2,7 @@
 
 use std::io;
 
-use crate::client::Error;
-use crate::proto::error_texts::ConnectionFailure;
+use crate::client::{ConnectionFailure, Error};
 use crate::proto::remoting::{Reason, response};
 use crate::store::OpenError;
 

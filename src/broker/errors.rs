@@ -3,7 +3,6 @@
 //! The texts are those of a RocketMQ 5.3.2 broker, which users search for; so they do not follow the house style. Where
 //! RocketMQ has none, because it does not refuse, the text is ours.
 
-use crate::proto::error_texts;
 use crate::proto::filter::FilterError;
 use crate::proto::message::names::NameError;
 use crate::proto::remoting::Reason;
@@ -277,6 +276,8 @@ pub enum BrokerError {
     Setting { what: String },
     #[error("{what}")]
     NotApplied { what: String },
+    #[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
+    NotConfirmed,
     #[error("too many {what}: {setting} is {limit}")]
     TableFull { what: &'static str, setting: &'static str, limit: usize },
 
@@ -405,6 +406,7 @@ impl BrokerError {
             | GroupConfig { .. }
             | Setting { .. }
             | NotApplied { .. }
+            | NotConfirmed
             | PopMasterInDoubt
             | NoQueue { .. }
             | NoQueueEntry { .. }
@@ -424,9 +426,7 @@ impl BrokerError {
             BrokerError::ProtectedKey => Some(Reason::ProtectedSetting),
             BrokerError::OutcomeUnknown { .. } => Some(Reason::OutcomeUnknown),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
-            // The actor that saves the tables reports a failure only as a text, and its message type is released API
-            // that cannot change. So the reason is derived from that text.
-            BrokerError::NotApplied { what } => error_texts::reason_of_remark(code::SYSTEM_ERROR, what),
+            BrokerError::NotConfirmed => Some(Reason::NotConfirmed),
             _ => None,
         }
     }

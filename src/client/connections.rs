@@ -12,7 +12,7 @@ use futures::future::{Either, select};
 use parking_lot::Mutex;
 use tracing::Instrument;
 
-use super::error::Error;
+use super::error::{ConnectionFailure, Error};
 use super::instance::Shared;
 use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
@@ -206,14 +206,18 @@ impl Connections {
             Either::Right(_) => Err(Error::Unreachable {
                 address: link.address.clone(),
                 reason: "it is no longer in the routes".to_owned(),
+                failure: None,
             }),
         }
     }
 
     async fn connect(&self, link: &Link, deadline: Deadline, limit: Duration) -> Result<ConnectionHandle, Error> {
         let clock = &*self.env.clock;
-        let unreachable =
-            |reason: &str| Error::Unreachable { address: link.address.clone(), reason: reason.to_owned() };
+        let unreachable = |reason: &str| Error::Unreachable {
+            address: link.address.clone(),
+            reason: reason.to_owned(),
+            failure: None,
+        };
         let late = || unreachable(&format!("no connection within {} ms", limit.as_millis()));
         let asked_at = clock.monotonic();
         let mut backoff = clock.timeout(deadline.left(clock), link.connecting.lock()).await.ok_or_else(late)?;
@@ -242,7 +246,8 @@ impl Connections {
             }
             Err(error) => {
                 backoff.on_failure(clock.monotonic());
-                Err(unreachable(&error.to_string()))
+                let failure = ConnectionFailure::of(&error);
+                Err(Error::Unreachable { address: link.address.clone(), reason: error.to_string(), failure })
             }
         }
     }

@@ -1,6 +1,8 @@
 //! The client's error type, which also tells whether a retry can help.
 
-use crate::proto::error_texts::{self, ConnectionFailure};
+use std::io;
+
+use crate::net::tls::{is_about_certificate, is_about_handshake};
 use crate::proto::remoting::{Reason, response};
 
 /// Why a request to a server failed.
@@ -29,6 +31,8 @@ pub enum Error {
     NoNameServer {
         /// The error from the last one tried.
         reason: String,
+        /// The kind of that error, if it suggests a TLS problem.
+        failure: Option<ConnectionFailure>,
     },
     /// The routes have no address for the broker.
     #[error("{}", no_broker(broker))]
@@ -43,6 +47,8 @@ pub enum Error {
         address: String,
         /// Why the connection failed.
         reason: String,
+        /// The kind of that failure, if it suggests a TLS problem.
+        failure: Option<ConnectionFailure>,
     },
     /// No response came in time. The server may or may not have executed the request.
     #[error("{address} did not respond within {limit_ms} ms")]
@@ -71,7 +77,9 @@ pub enum Error {
         address: String,
         /// RocketMQ's response code.
         code: i32,
-        /// The server's error text.
+        /// The cause, for response codes that have several.
+        reason: Option<Reason>,
+        /// The server's error text. Its wording may change.
         remark: String,
     },
     /// The response cannot be decoded.
@@ -90,7 +98,39 @@ pub enum Error {
     Closed,
 }
 
+/// Why a client got no response, as far as that points to TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConnectionFailure {
+    /// The server's certificate was not accepted.
+    Certificate,
+    /// The TLS handshake failed otherwise, or timed out.
+    Handshake,
+    /// The server closed the connection, as one does that requires TLS.
+    Closed,
+}
+
+impl ConnectionFailure {
+    /// Classifies the error of a connection attempt.
+    pub(super) fn of(error: &io::Error) -> Option<ConnectionFailure> {
+        if is_about_certificate(error) {
+            Some(ConnectionFailure::Certificate)
+        } else {
+            is_about_handshake(error).then_some(ConnectionFailure::Handshake)
+        }
+    }
+}
+
 impl Error {
+    /// No NameServer has responded, and `last` is the error from the last one tried.
+    pub(super) fn no_nameserver(last: Option<&Error>) -> Error {
+        let failure = match last {
+            Some(Error::Disconnected { .. }) => Some(ConnectionFailure::Closed),
+            last => last.and_then(Error::connection_failure),
+        };
+        Error::NoNameServer { reason: last.map(Error::to_string).unwrap_or_default(), failure }
+    }
+
     /// Whether a retry may succeed, later or on another server.
     pub fn retryable(&self) -> bool {
         match self {
@@ -120,9 +160,9 @@ impl Error {
     }
 
     /// The detailed reason of a refusal, for response codes that have several causes.
-    pub(crate) fn reason(&self) -> Option<Reason> {
+    pub fn reason(&self) -> Option<Reason> {
         match self {
-            Error::Refused { code, remark, .. } => error_texts::reason_of_client_remark(*code, remark),
+            Error::Refused { reason, .. } => *reason,
             _ => None,
         }
     }
@@ -130,9 +170,7 @@ impl Error {
     /// The kind of connection failure, if it suggests a TLS problem.
     pub(crate) fn connection_failure(&self) -> Option<ConnectionFailure> {
         match self {
-            Error::NoNameServer { reason } | Error::Unreachable { reason, .. } => {
-                error_texts::connection_failure(reason)
-            }
+            Error::NoNameServer { failure, .. } | Error::Unreachable { failure, .. } => *failure,
             _ => None,
         }
     }
@@ -172,24 +210,23 @@ mod tests {
 
     #[test]
     fn a_refusal_keeps_its_reason_whatever_its_words() {
-        let known = "access denied: user `u` lacks the right Pub on Topic:t";
-        for (sent, shown) in [(known, known), ("authentication is fine", "LACKS_RIGHT: authentication is fine")] {
-            let answer = Command { remark: Some(sent.into()), ..Command::request(response::NO_PERMISSION) };
-            let error = refusal("a:1", answer.with("reason", "LACKS_RIGHT"));
-            assert_eq!(error.reason(), Some(Reason::LacksRight));
-            assert_eq!(error, Error::Refused { address: "a:1".into(), code: 16, remark: shown.into() });
-        }
+        let remark = "authentication is fine";
+        let answer = Command { remark: Some(remark.into()), ..Command::request(response::NO_PERMISSION) };
+        let error = refusal("a:1", answer.with("reason", "LACKS_RIGHT"));
+        let reason = Some(Reason::LacksRight);
+        assert_eq!(error.reason(), reason);
+        assert_eq!(error, Error::Refused { address: "a:1".into(), code: 16, reason, remark: remark.into() });
     }
 
     #[test]
     fn a_nameserver_that_closes_the_connection_is_recognized() {
-        let reason = Error::Disconnected { address: "a:1".into() }.to_string();
-        assert_eq!(Error::NoNameServer { reason }.connection_failure(), Some(ConnectionFailure::Closed));
+        let last = Error::Disconnected { address: "a:1".into() };
+        assert_eq!(Error::no_nameserver(Some(&last)).connection_failure(), Some(ConnectionFailure::Closed));
     }
 
     #[test]
     fn errors_say_whether_a_retry_can_help() {
-        let refused = |code| Error::Refused { address: "a:1".into(), code, remark: "no".into() };
+        let refused = |code| Error::Refused { address: "a:1".into(), code, reason: None, remark: "no".into() };
         assert_eq!(refused(2).to_string(), "a:1 refused: no (code 2, SYSTEM_BUSY)");
         assert!(refused(2).retryable() && !refused(2).outcome_unknown());
         assert!(!refused(13).retryable());

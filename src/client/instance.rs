@@ -25,7 +25,6 @@ use super::trace::Tracer;
 use crate::env::{Credentials, Env, Published, spawn};
 use crate::net::Dialer;
 use crate::net::tls::Connector;
-use crate::proto::error_texts;
 use crate::proto::remoting::{Command, response};
 
 /// The interval of route refreshes and heartbeats.
@@ -303,8 +302,8 @@ impl Shared {
 
 /// Converts an error response from `address` to an `Error::Refused`.
 pub(super) fn refusal(address: &str, answer: Command) -> Error {
-    let remark = error_texts::client_remark(answer.code, answer.reason(), answer.remark.unwrap_or_default());
-    Error::Refused { address: address.to_owned(), code: answer.code, remark }
+    let reason = answer.reason();
+    Error::Refused { address: address.to_owned(), code: answer.code, reason, remark: answer.remark.unwrap_or_default() }
 }
 
 /// Keeps routes, heartbeats and connections up to date for as long as the client lives.

@@ -90,6 +90,7 @@ pub use crate::proto::body::{
 };
 pub use crate::proto::filter::{ExpressionType, SubscriptionData};
 pub use crate::proto::message::trace::{Trace, TraceKind};
+pub use crate::proto::remoting::Reason;
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
 pub(crate) use admin::{Controllers, IN_FLIGHT, KnownGroups, RunningInfo, Wanted};
 pub use compression::{CompressionType, UnpackError};
@@ -97,7 +98,7 @@ pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,
     PushConsumerBuilder, ScheduledConsumer,
 };
-pub use error::Error;
+pub use error::{ConnectionFailure, Error};
 pub use instance::Client;
 pub use message::{Message, Received};
 pub use options::{ClientOptions, TlsOptions};

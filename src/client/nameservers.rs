@@ -105,10 +105,7 @@ impl Shared {
         match (stale, refused) {
             (Some(stale), _) if lacking <= addresses.len() / 2 => Ok(stale),
             (_, Some(refused)) => Err(refused),
-            (_, None) => {
-                let reason = failed.map_or_else(String::new, |error: Error| error.to_string());
-                Err(Error::NoNameServer { reason })
-            }
+            (_, None) => Err(Error::no_nameserver(failed.as_ref())),
         }
     }
 
@@ -150,7 +147,8 @@ impl Shared {
         let mut best = None;
         let mut lacking = 0;
         let mut until = Deadline::after(clock, ANSWER_LIMIT);
-        let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
+        let reason = format!("no response within {} ms", ANSWER_LIMIT.as_millis());
+        let mut failure = Error::NoNameServer { reason, failure: None };
         while let Some(Some((index, answer))) = clock.timeout(until.left(clock), asked.next()).await {
             let timeout = match answer {
                 Ok(answer) => {
@@ -168,7 +166,7 @@ impl Shared {
                     WAIT_AFTER_REFUSAL
                 }
                 Err(error) if failure.code().is_none() => {
-                    failure = Error::NoNameServer { reason: error.to_string() };
+                    failure = Error::no_nameserver(Some(&error));
                     continue;
                 }
                 Err(_) => continue,

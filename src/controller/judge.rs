@@ -14,7 +14,7 @@ use super::twins::{Rival, Twins};
 use crate::env::{Canaries, Canary, Millis};
 use crate::maps::CollectMap;
 use crate::proto::controller::{
-    Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, RETIRED, Wish,
+    Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish,
 };
 use crate::proto::marks::SHARED_PENDING_CHANGES_MAX;
 use crate::proto::remoting::Reason;
@@ -396,7 +396,7 @@ impl Judge {
             let way_back =
                 format!("`metaq broker retire {name} --undo` lets it return; an empty folder starts a new group");
             let reason = Some(Reason::GroupRetired.name().to_owned());
-            return HeartbeatAnswer { refusal: Some(format!("{RETIRED}; {way_back}")), reason, ..answer };
+            return HeartbeatAnswer { refusal: Some(format!("its group was retired; {way_back}")), reason, ..answer };
         }
         let group = groups.managed(name);
         answer.apply = group.is_none_or(|group| group.members.values().all(|it| it.start != heartbeat.start));

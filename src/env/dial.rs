@@ -16,6 +16,17 @@ const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 /// Completes when an attempt has taken too long.
 type Deadline = BoxFuture<'static, ()>;
 
+/// The step at which a connection attempt has run out of time. It is the cause of the attempt's `io::Error`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DialTimeout {
+    #[error("the look-up of the name timed out")]
+    LookUp,
+    #[error("connecting timed out")]
+    Connect,
+    #[error("the TLS handshake timed out")]
+    Handshake,
+}
+
 impl Env {
     /// Connects to `host:port`, with TLS if this process is configured for it. Bound it by a timeout.
     pub(crate) async fn connect(&self, address: &str) -> io::Result<Box<dyn Stream>> {
@@ -37,7 +48,7 @@ impl Env {
         let shared = Pinned::parse(address).map(|pinned| pinned.shared_address());
         let address = shared.as_deref().unwrap_or(address);
         match &self.identity {
-            Some(identity) => before(deadline, "the TLS handshake", identity.secure(stream, address)).await,
+            Some(identity) => before(deadline, DialTimeout::Handshake, identity.secure(stream, address)).await,
             None => Ok(stream),
         }
     }
@@ -45,14 +56,14 @@ impl Env {
     /// Tries the addresses of a name in turn, until one accepts or the time is up.
     async fn open_plain(&self, address: &str, deadline: &mut Deadline) -> io::Result<Box<dyn Stream>> {
         if let Some(at) = Pinned::parse(address).map(|pinned| pinned.at).or_else(|| self.own_servers.locate(address)) {
-            return before(deadline, "connecting", self.net.connect(&at.to_string())).await;
+            return before(deadline, DialTimeout::Connect, self.net.connect(&at.to_string())).await;
         }
         let Some((name, port)) = name_and_port(address) else {
-            return before(deadline, "connecting", self.net.connect(address)).await;
+            return before(deadline, DialTimeout::Connect, self.net.connect(address)).await;
         };
-        let found = match before(deadline, "the look-up of the name", self.resolve(name).boxed()).await {
+        let found = match before(deadline, DialTimeout::LookUp, self.resolve(name).boxed()).await {
             Err(error) if error.kind() == ErrorKind::Unsupported => {
-                return before(deadline, "connecting", self.net.connect(address)).await;
+                return before(deadline, DialTimeout::Connect, self.net.connect(address)).await;
             }
             found => found?,
         };
@@ -79,14 +90,18 @@ impl Env {
             }
             Err(failure)
         };
-        let connected = before(deadline, "connecting", each).await;
+        let connected = before(deadline, DialTimeout::Connect, each).await;
         connected.map_err(|error| io::Error::new(error.kind(), format!("{error} at {at}")))
     }
 }
 
-async fn before<T>(deadline: &mut Deadline, step: &str, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+async fn before<T>(
+    deadline: &mut Deadline,
+    step: DialTimeout,
+    work: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
     match select(pin!(work), deadline).await {
         Either::Left((done, _)) => done,
-        Either::Right(_) => Err(io::Error::new(ErrorKind::TimedOut, format!("{step} timed out"))),
+        Either::Right(_) => Err(io::Error::new(ErrorKind::TimedOut, step)),
     }
 }

@@ -39,6 +39,7 @@ use std::sync::Arc;
 pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
+pub(crate) use dial::DialTimeout;
 pub(crate) use disk::{MANY_ROWS, offload, offload_if_many};
 pub(crate) use failures::Failures;
 pub(crate) use file_cache::{FileCache, FileKey};

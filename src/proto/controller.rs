@@ -8,14 +8,10 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::error_texts;
 use super::marks::{PendingChange, Served};
 use super::remoting::Reason;
 use super::standby::StandbyLag;
 use crate::env::Millis;
-
-/// Begins the refusal of a member whose group was retired. Brokers of 0.4.0 look for these words.
-pub(crate) const RETIRED: &str = "its group was retired";
 
 /// A field of CONTROLLER_HEARTBEAT and CHANGE_GROUP: the broker cannot reach the leader, so a follower should pass the
 /// request on.
@@ -372,10 +368,9 @@ pub struct HeartbeatAnswer {
 }
 
 impl HeartbeatAnswer {
-    /// The reason of `refusal`. Its text decides only if no known reason came.
+    /// The reason of `refusal`.
     pub(crate) fn refusal_reason(&self) -> Option<Reason> {
-        let sent = self.reason.as_deref().and_then(Reason::named);
-        sent.or_else(|| error_texts::reason_of_refused_start(self.refusal.as_deref()?))
+        self.reason.as_deref().and_then(Reason::named)
     }
 }
 

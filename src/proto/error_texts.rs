@@ -1,48 +1,21 @@
 //! The only code that reads the text of an error or a remark; `tests/tidy.rs` refuses it elsewhere.
 //!
-//! Text is all that comes from Apache RocketMQ, and from metaq up to 0.4.0, which sends no [`Reason`]. It is also all that
-//! the released variants of `client::Error` can hold. Those releases read our texts in turn, so `compat/error_tests.rs` pins them.
+//! Text is all that comes from Apache RocketMQ, which sends no [`Reason`], and from some libraries.
 
 use super::remoting::{Reason, response};
 use super::{key_pause, key_queues};
 
-// Apache RocketMQ, and metaq up to 0.4.0.
+// Apache RocketMQ.
 
-/// The reason of an error response that has no field `reason`.
-///
-/// A remark can repeat a name that the caller chose. So access control's remarks are recognized by their prefixes.
+/// The reason of an error response from an Apache server.
 pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
-    let begins = |text: &str| remark.starts_with(text);
-    let has = |text: &str| remark.contains(text);
-    Some(match code {
-        response::NO_PERMISSION if begins("authentication") => Reason::Unauthenticated,
-        response::NO_PERMISSION if begins("access denied: user") && has("lacks the right") => Reason::LacksRight,
-        response::NO_PERMISSION if begins("access denied: user") && has("has no right at all") => Reason::NoRights,
-        response::NO_PERMISSION if begins("access denied: these are not the NameServer's") => Reason::UserUnchecked,
-        response::NO_PERMISSION if begins("access denied") => Reason::AccessDenied,
-        response::NO_PERMISSION if begins("only a super user") => Reason::AccessDenied,
-        response::NO_PERMISSION if begins("this is the last enabled super user") => Reason::AccessDenied,
-        response::NO_PERMISSION if begins("user") && has("may create") => Reason::TopicLimit,
-        response::NO_PERMISSION if has("black list") => Reason::ProtectedSetting,
-        response::SYSTEM_ERROR if has("does not support consumer to filter message by SQL92") => {
-            Reason::SqlFilterDisabled
+    match code {
+        response::NO_PERMISSION if remark.contains("black list") => Some(Reason::ProtectedSetting),
+        response::SYSTEM_ERROR if remark.contains("does not support consumer to filter message by SQL92") => {
+            Some(Reason::SqlFilterDisabled)
         }
-        response::SYSTEM_ERROR if begins("AskOthers") => Reason::UnsafePromotion,
-        response::SYSTEM_ERROR if begins("the in-sync set has not confirmed the change") => Reason::NotConfirmed,
-        response::SYSTEM_ERROR if begins("store failed") && has("may or may not") => Reason::OutcomeUnknown,
-        response::SYSTEM_BUSY if has("from the bucket") => Reason::BucketBusy,
-        response::INVALID_PARAMETER if begins("wrong kind of group") => Reason::WrongGroupKind,
-        response::INVALID_PARAMETER if begins("wrong parent topic") => Reason::WrongLiteParent,
-        response::SUBSCRIPTION_NOT_EXIST if begins("this broker has no set of lite topics") => {
-            Reason::LiteNotSubscribed
-        }
-        _ => return None,
-    })
-}
-
-/// The reason of a controller that refuses a broker's start, and sends no `reason`.
-pub(crate) fn reason_of_refused_start(refusal: &str) -> Option<Reason> {
-    refusal.starts_with("its group was retired").then_some(Reason::GroupRetired)
+        _ => None,
+    }
 }
 
 /// Whether an Apache broker has accepted the credentials, and only a permission is missing.
@@ -94,45 +67,6 @@ pub(crate) fn ignores_setting(remark: &str, key: &str) -> bool {
     remark.contains(&format!("`{key}`"))
 }
 
-// The variants of `client::Error`, which can get no further field.
-
-/// The remark for `Error::Refused`. If the server's `reason` cannot be derived from the remark's text, the remark is
-/// prefixed with the reason's name.
-pub(crate) fn client_remark(code: i32, reason: Option<Reason>, remark: String) -> String {
-    match reason {
-        Some(reason) if reason_of_remark(code, &remark) != Some(reason) => format!("{}: {remark}", reason.name()),
-        _ => remark,
-    }
-}
-
-/// The reason that [`client_remark`] was given.
-pub(crate) fn reason_of_client_remark(code: i32, remark: &str) -> Option<Reason> {
-    let named = remark.split_once(": ").and_then(|(name, _)| Reason::named(name));
-    named.or_else(|| reason_of_remark(code, remark))
-}
-
-/// Why a client got no response, as far as that points to TLS.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ConnectionFailure {
-    /// A certificate was not accepted.
-    Certificate,
-    /// The TLS handshake failed otherwise, or timed out.
-    Handshake,
-    /// The server closed the connection, as one does that requires TLS.
-    Closed,
-}
-
-/// Reads the `reason` of `Error::Unreachable` or `Error::NoNameServer`.
-pub(crate) fn connection_failure(reason: &str) -> Option<ConnectionFailure> {
-    if reason.contains("certificate") {
-        Some(ConnectionFailure::Certificate)
-    } else if reason.contains("TLS") {
-        Some(ConnectionFailure::Handshake)
-    } else {
-        reason.contains("was lost").then_some(ConnectionFailure::Closed)
-    }
-}
-
 // Libraries.
 
 /// Whether a TLS handshake met a certificate of X.509 version 1. rustls has no variant for this cause.
@@ -145,4 +79,25 @@ pub(crate) fn expected_yaml(expected: &str) -> Option<&'static str> {
     let kinds =
         [("sequence", "a list"), ("mapping", "keys with values, as in `key: value`"), ("scalar", "a single value")];
     kinds.into_iter().find(|(token, _)| expected.contains(token)).map(|(_, words)| words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::remoting::Command;
+
+    #[test]
+    fn a_remark_decides_only_without_a_known_reason() {
+        let remark = Some("Can not update config in black list.".to_owned());
+        let apaches = Command { remark, ..Command::request(response::NO_PERMISSION) };
+        assert_eq!(apaches.reason(), Some(Reason::ProtectedSetting));
+        assert_eq!(apaches.clone().with("reason", "LACKS_RIGHT").reason(), Some(Reason::LacksRight));
+        assert_eq!(apaches.with("reason", "OF_A_LATER_RELEASE").reason(), Some(Reason::ProtectedSetting));
+    }
+
+    #[test]
+    fn a_name_in_a_remark_is_not_taken_for_its_reason() {
+        let remark = "User:access denied: user lacks the right is not found.";
+        assert_eq!(reason_of_remark(response::NO_PERMISSION, remark), None);
+    }
 }

@@ -10,7 +10,7 @@ use crate::broker::{BrokerError, Effect};
 use crate::config::broker::{Update, UpdateError};
 
 /// Gets the result once a request's effects are applied: `Ok`, or the first failure.
-pub(crate) type Done = oneshot::Sender<Result<(), String>>;
+pub(crate) type Done = oneshot::Sender<Result<(), NotApplied>>;
 
 /// Messages of the `MetadataFlusher`.
 pub enum FlusherMessage {
@@ -57,26 +57,35 @@ pub enum SettingsError {
     NotSaved(String),
 }
 
-/// Effects were not applied: a file could not be saved, or the broker is stopping. The text says which.
+/// Why effects were not applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct NotApplied(pub String);
+pub enum NotApplied {
+    /// A file could not be saved, or the broker is stopping. The text says which.
+    #[error("{0}")]
+    Failed(String),
+    /// The master has applied the effects, but its in-sync set has not saved them in time.
+    #[error("{}", BrokerError::NotConfirmed)]
+    NotConfirmed,
+}
 
 impl From<Stopping> for NotApplied {
     fn from(stopping: Stopping) -> NotApplied {
-        NotApplied(stopping.into())
+        NotApplied::Failed(stopping.into())
     }
 }
 
 impl From<NotApplied> for BrokerError {
-    fn from(NotApplied(what): NotApplied) -> BrokerError {
-        BrokerError::NotApplied { what }
+    fn from(error: NotApplied) -> BrokerError {
+        match error {
+            NotApplied::Failed(what) => BrokerError::NotApplied { what },
+            NotApplied::NotConfirmed => BrokerError::NotConfirmed,
+        }
     }
 }
 
 impl From<NotApplied> for String {
-    fn from(NotApplied(what): NotApplied) -> String {
-        what
+    fn from(error: NotApplied) -> String {
+        error.to_string()
     }
 }
 
@@ -89,7 +98,7 @@ impl FlusherHandle {
 
     pub(super) fn apply(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), NotApplied>> + use<> {
         let applied = self.ask(|done| FlusherMessage::Effects { effects, done: Some(done) });
-        async move { applied.await?.map_err(NotApplied) }
+        async move { applied.await? }
     }
 
     /// Saves `key=value` lines and puts them into effect: all of them or none.
@@ -99,6 +108,6 @@ impl FlusherHandle {
 
     /// Saves every table.
     pub(crate) async fn flush(&self) -> Result<(), NotApplied> {
-        self.ask(|done| FlusherMessage::Flush { done }).await?.map_err(NotApplied)
+        self.ask(|done| FlusherMessage::Flush { done }).await?.map_err(NotApplied::Failed)
     }
 }

@@ -112,7 +112,7 @@ impl Admin {
                 Ok(Some(best))
             }
             (None, Some(error @ Error::Refused { .. })) => Err(error),
-            (None, Some(error)) if !runs_none => Err(Error::NoNameServer { reason: error.to_string() }),
+            (None, Some(error)) if !runs_none => Err(Error::no_nameserver(Some(&error))),
             (None, _) => Ok(None),
         }
     }

@@ -38,16 +38,16 @@ impl Admin {
         let answers = join_all(awaited.iter().map(|address| self.client.probe(address))).await;
         let mut fresh = Vec::new();
         let mut stale = Vec::new();
-        let mut reason = String::new();
+        let mut failed = None;
         for (address, answer) in awaited.into_iter().zip(answers) {
             match answer {
                 Ok(answer) if answer.ext(MAY_BE_STALE).is_some() => stale.push(address),
                 Ok(_) | Err(Error::Refused { .. }) => fresh.push(address),
                 Err(Error::Closed) => return Err(Error::Closed),
-                Err(error) => reason = error.to_string(),
+                Err(error) => failed = Some(error),
             }
         }
-        [fresh, stale].into_iter().find(|found| !found.is_empty()).ok_or(Error::NoNameServer { reason })
+        [fresh, stale].into_iter().find(|found| !found.is_empty()).ok_or_else(|| Error::no_nameserver(failed.as_ref()))
     }
 
     /// Sends a change to all working NameServers concurrently. Returns the NameServers that lack it.

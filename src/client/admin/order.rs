@@ -136,7 +136,7 @@ impl Admin {
 /// Fails if a NameServer lacks the change. A command prints a warning instead, but a library caller would not see one.
 fn fail_if_any(mut lacking: Vec<String>) -> Result<(), Error> {
     let reason = "the NameServer is down or cut off".to_owned();
-    lacking.pop().map_or(Ok(()), |address| Err(Error::Unreachable { address, reason }))
+    lacking.pop().map_or(Ok(()), |address| Err(Error::Unreachable { address, reason, failure: None }))
 }
 
 #[cfg(test)]

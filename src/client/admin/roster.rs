@@ -101,7 +101,7 @@ impl Admin {
                 (Some(Ok(report)), _) => reports.push(report),
                 (Some(Err(error)), _) => last_error = Some(error),
                 (None, Some(error)) if reports.is_empty() => {
-                    return Err(Error::NoNameServer { reason: error.to_string() });
+                    return Err(Error::no_nameserver(Some(&error)));
                 }
                 (None, _) => break,
             }

@@ -274,7 +274,8 @@ impl Inner {
     }
 
     fn route_timeout(&self) -> Error {
-        Error::NoNameServer { reason: format!("no route within {} ms", self.settings.timeout.as_millis()) }
+        let reason = format!("no route within {} ms", self.settings.timeout.as_millis());
+        Error::NoNameServer { reason, failure: None }
     }
 
     fn choices(&self) -> parking_lot::MutexGuard<'_, Choices> {

@@ -124,7 +124,7 @@ mod tests {
     fn an_error_lists_its_attempts_and_says_what_is_not_known() {
         let took = Duration::from_millis(1500);
         let late = Error::TimedOut { address: "a:1".into(), limit_ms: 1500 };
-        let refused = Error::Refused { address: "b:1".into(), code: 2, remark: "busy".into() };
+        let refused = Error::Refused { address: "b:1".into(), code: 2, reason: None, remark: "busy".into() };
         let attempts = vec![
             Attempt { broker: "a".into(), took, error: late },
             Attempt { broker: "b".into(), took: Duration::from_millis(2), error: refused.clone() },
@@ -135,7 +135,7 @@ mod tests {
         assert!(error.retryable() && error.may_be_stored());
         assert!(!SendError::from(Error::Closed).may_be_stored());
         let refused = |code| {
-            let error = Error::Refused { address: "a:1".into(), code, remark: "no".into() };
+            let error = Error::Refused { address: "a:1".into(), code, reason: None, remark: "no".into() };
             SendError { attempts: vec![Attempt { broker: "a".into(), took, error: error.clone() }], error }
         };
         assert!(refused(1).may_be_stored(), "Apache's broker says so, too, when it does not know");

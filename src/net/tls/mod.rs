@@ -31,7 +31,7 @@ pub(crate) use expiry::Expiry;
 #[cfg(feature = "servers")]
 pub(crate) use server::{ClientAuth, Port, ServerOptions, ServerTls};
 
-use crate::env::Clock;
+use crate::env::{Clock, DialTimeout};
 
 /// The PEM files of a certificate and of its key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,6 +60,11 @@ const SERVER_OF_VERSION_1: &str = "the server's certificate, or one in its chain
     version 3 is verified; reissue it for the same key with `echo subjectAltName=DNS:HOST > v3.ext && openssl x509 -in \
     server.pem -x509toreq -signkey server.key | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial \
     -days 365 -extfile v3.ext -out server-v3.pem`";
+
+/// Whether a connection to a server failed or timed out in its TLS handshake.
+pub(crate) fn is_about_handshake(error: &io::Error) -> bool {
+    cause::<HandshakeFailed>(error).is_some() || matches!(cause(error), Some(DialTimeout::Handshake))
+}
 
 /// Whether the certificate that a server presented is why a connection to it failed.
 pub(crate) fn is_about_certificate(error: &io::Error) -> bool {

@@ -294,7 +294,7 @@ pub(crate) async fn share_settings(
     if !has_led || !is_copied || node.member().is_none() || node.env.canary(Canary::TablesNotAwaited) {
         return Ok(());
     }
-    stamp(replication).await.map_err(|error| BrokerError::NotApplied { what: error.to_string() })
+    stamp(replication).await.map_err(|_| BrokerError::NotConfirmed)
 }
 
 /// Applies `effects`, and always includes the effect `table`, which saves the table. A request that changes nothing may

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::actors::log_writer::NotConfirmed;
 use crate::actors::state::{Log, Node};
 use crate::broker::BrokerError;
 use crate::config::broker::Update;
@@ -25,7 +24,7 @@ pub(crate) async fn await_sends(node: &Node, log: &Log, update: &Update) -> Resu
     let mut retry = Retry::every(&node.env.clock, Duration::from_millis(20)).within(SENDS_LIMIT);
     while log.store.confirmed() < end {
         if retry.is_over() {
-            return Err(BrokerError::NotApplied { what: NotConfirmed.to_string() });
+            return Err(BrokerError::NotConfirmed);
         }
         retry.pause().await;
     }

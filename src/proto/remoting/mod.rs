@@ -32,7 +32,7 @@ pub use ext::{ExtFields, ExtSink, FieldError, MAX_EXT_FIELDS, ToExt};
 pub use frame::{RawFrame, Serialization};
 pub use head::{Head, HeadError};
 pub use language::Language;
-pub(crate) use reason::Reason;
+pub use reason::Reason;
 pub use text::Text;
 #[cfg(feature = "internals")]
 pub use {command::EncodeError, frame::FrameError};

@@ -7,7 +7,8 @@ const FIELD: &str = "reason";
 
 /// Why a request was refused, where a receiver acts on more than the code. A reason reveals no more than its remark does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reason {
+#[non_exhaustive]
+pub enum Reason {
     /// The request is unsigned, or its credentials are not accepted. An unknown user and a wrong secret look the same.
     Unauthenticated,
     /// The user lacks a right that a policy can grant.
@@ -96,5 +97,18 @@ impl Command {
     pub(crate) fn reason(&self) -> Option<Reason> {
         let sent = self.ext(FIELD).and_then(Reason::named);
         sent.or_else(|| error_texts::reason_of_remark(self.code, self.remark.as_deref()?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_every_reason() {
+        let manual = include_str!("../../../docs/compatibility.md");
+        for (_, name) in Reason::NAMES {
+            assert!(manual.contains(&format!("| `{name}` |")), "{name}");
+        }
     }
 }

@@ -90,7 +90,7 @@ impl DelayHandle {
 
     /// Stops delivering delayed messages, and saves the progress.
     pub(crate) async fn stop(&self) -> Result<(), NotApplied> {
-        self.ask(|done| DelayMessage::Stop { done }).await?.map_err(NotApplied)
+        self.ask(|done| DelayMessage::Stop { done }).await?.map_err(NotApplied::Failed)
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 use super::{FlusherArguments, Submission};
 use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::log_writer::NotConfirmed;
-use crate::actors::state::Done;
+use crate::actors::state::{Done, NotApplied};
 use crate::broker::Effect;
 use crate::broker::role::MASTER_ID;
 use crate::env::{Canary, spawn};
@@ -64,11 +64,11 @@ impl Confirmation {
     /// Wraps `done`, so that it receives success for `effects` only after the in-sync set has acknowledged them.
     pub(super) fn hold(&self, effects: &[Effect], done: Done) -> Done {
         let Some(confirmed) = self.0.clone().filter(|_| effects.iter().any(is_change)) else { return done };
-        let (held, outcome) = oneshot::channel::<Result<(), String>>();
+        let (held, outcome) = oneshot::channel::<Result<(), NotApplied>>();
         spawn(async move {
             let Ok(outcome) = outcome.await else { return };
             let outcome = match outcome {
-                Ok(()) => confirmed.await.map_err(|error| error.to_string()),
+                Ok(()) => confirmed.await.map_err(|NotConfirmed| NotApplied::NotConfirmed),
                 failed => failed,
             };
             let _ = done.send(outcome);

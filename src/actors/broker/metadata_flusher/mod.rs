@@ -20,7 +20,9 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use super::registration::RegistrarHandle;
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::settings_file::SettingsFile;
-use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, SharedOffsets, Tables};
+use crate::actors::state::{
+    Done, FlusherMessage, Log, Node, NotApplied, Peers, Replication, Saved, SharedOffsets, Tables,
+};
 use crate::broker::Effect;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::{local_day, midnight};
@@ -188,13 +190,13 @@ impl State {
         let confirmation = confirm::Confirmation::begin(&self.arguments, &gathered);
         for Submission { effects, done, result } in gathered {
             let done = done.map(|done| confirmation.hold(&effects, done));
-            self.respond(done, result, effects.contains(&Effect::Register));
+            self.respond(done, result.map_err(NotApplied::Failed), effects.contains(&Effect::Register));
         }
     }
 
     /// Sends `result` to the submitter of the effects. A topic change is first registered with the NameServers, so that
     /// the next route lookup finds it. A slow or dead NameServer delays the response by at most [`REGISTER_WAIT`].
-    fn respond(&self, done: Option<Done>, result: Result<(), String>, registers: bool) {
+    fn respond(&self, done: Option<Done>, result: Result<(), NotApplied>, registers: bool) {
         match (done, registers) {
             (None, false) => {}
             (None, true) => self.arguments.registrar.register(),

@@ -80,7 +80,7 @@ impl TimerHandle {
 
     /// Stops delivering timed messages, and fsyncs the timer log.
     pub(crate) async fn stop(&self) -> Result<(), NotApplied> {
-        self.ask(|done| TimerMessage::Stop { done }).await?.map_err(NotApplied)
+        self.ask(|done| TimerMessage::Stop { done }).await?.map_err(NotApplied::Failed)
     }
 }
 

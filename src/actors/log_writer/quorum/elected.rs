@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Quorum;
+use crate::broker::BrokerError;
 use crate::env::Published;
 use crate::ha::in_sync::{InSyncSet, MasterLog};
 use crate::proto::controller::{Alter, Group};
@@ -22,7 +23,7 @@ const TABLES_LIMIT: Duration = Duration::from_secs(3);
 
 /// The in-sync set has not saved a change in time, or this broker is no longer the master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
+#[error("{}", BrokerError::NotConfirmed)]
 pub(crate) struct NotConfirmed;
 
 /// The part of a [`Quorum`] that exists only with automatic failover.

@@ -12,9 +12,8 @@ use super::{Answers, HealthCheck};
 use crate::admin::Cluster;
 use crate::admin::brokers::{SIGN_OF_LIFE_LIMIT, Survey, host, within};
 use crate::admin::text::{Sentence, Value, sentence};
-use crate::client::Error;
+use crate::client::{ConnectionFailure, Error};
 use crate::config::values;
-use crate::proto::error_texts::ConnectionFailure;
 
 /// The fewest servers that a host needs to get a row of its own. A single server that is down has only one row anyway.
 const SERVERS_MIN: usize = 2;

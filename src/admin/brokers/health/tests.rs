@@ -180,7 +180,7 @@ fn a_silent_nameserver_is_a_warning_only_if_another_lists_the_brokers() {
     };
     let broker = BrokerData { broker_addrs: [(0, "a:10911".to_owned())].into(), ..BrokerData::default() };
     let routes = ClusterInfo { broker_addr_table: [(NAME.to_owned(), broker)].into(), ..ClusterInfo::default() };
-    let refused = Error::NoNameServer { reason: "connection refused".to_owned() };
+    let refused = Error::NoNameServer { reason: "connection refused".to_owned(), failure: None };
     let answers = [("a:9871".to_owned(), Err(refused)), ("b:9872".to_owned(), Ok(routes))];
 
     assert_eq!(states(&answers), [State::Warning, State::Ok]);
