@@ -91,7 +91,18 @@ pub(crate) fn remarks(text: &str, changes: &[(String, String)]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::error_texts::replaced_setting;
+    use crate::config::broker::{MOVED_TO, Update, Warning};
+    use crate::proto::error_texts::{ignores_setting, needs_restart, new_address, replaced_setting};
+
+    #[test]
+    fn tools_read_the_remark_of_a_change() {
+        let ignored = vec![Warning::WithoutEffect { key: "c".into() }];
+        let update = Update { at_next_start: vec!["a".into(), "b".into()], ignored, ..Update::default() };
+        let remark = format!("{update}; {MOVED_TO}h:1");
+        assert_eq!(["b", "c"].map(|key| needs_restart(&remark, key)), [true, false]);
+        assert_eq!(["b", "c"].map(|key| ignores_setting(&remark, key)), [false, true]);
+        assert_eq!(new_address(&remark), Some("h:1"));
+    }
 
     #[test]
     fn a_response_names_each_value_that_is_used_instead() {

@@ -38,7 +38,7 @@ pub(crate) fn refuses_key_pause(remark: &str) -> bool {
     remark.contains(&format!("unsupported key: {}", key_pause::ATTRIBUTE))
 }
 
-// Remarks that carry values. Their parts are separated by `; `.
+// metaq's remarks that carry values which have no field. Their parts are separated by `; `.
 
 /// What a query by key that found nothing says about how far back the index goes.
 pub(crate) fn index_reach(remark: &str) -> Option<&str> {

@@ -176,9 +176,12 @@ async fn a_new_subscriber_of_an_exclusive_group_displaces_the_old_one() {
         let subscriptions = vec![SubscriptionEntry { topic: Resource::named(PARENT), expression: None }];
         let subscription = Subscription { group: Resource::named(GROUP), subscriptions, ..Subscription::default() };
         let client_type = Some(client_type::LITE_PUSH_CONSUMER);
-        let (mut told, _) =
+        let (mut told, reply) =
             introduce(&scene.grpc, Settings { client_type, subscription: Some(subscription), ..Settings::default() })
                 .await;
+        let completed = reply.settings.unwrap().subscription.unwrap();
+        assert_eq!(completed.fifo, Some(true));
+        assert!(completed.lite_subscription_quota > Some(0) && completed.max_lite_topic_size > Some(0));
         assert_eq!(scene.code(&syncing(PARTIAL_ADD, &["a"])).await, code::OK);
         scene.send(lite("a", "a0")).await;
         ack(&scene, &receive(&scene).await).await;
