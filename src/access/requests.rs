@@ -27,9 +27,6 @@ use crate::proto::remoting::{
 /// and a NameServer serves any client.
 pub(crate) type Needs<'a> = SmallVec<Need<'a>, 2>;
 
-/// A field of CHECK_ACCESS, set when no master could check the request. A broker then checks it even if it has not yet
-/// heard from its replica group.
-pub(crate) const LAST_RESORT: &str = "lastResort";
 const AS_SERVER: &str = "act as a server of the cluster";
 
 /// Why the required rights of a request cannot be determined. Such a request is not served.
@@ -135,7 +132,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let acks = from_slice::<BatchAckBody>(body)?.acks.into_iter();
             acks.flat_map(|ack| [Need::topic(ack.topic, subscribe), Need::group(ack.group, subscribe)]).collect()
         }
-        QUERY_CONSUMER_OFFSET if ext.str(header::SUBSCRIBED_AT).is_some() => {
+        QUERY_CONSUMER_OFFSET if header::Subscribed::of(ext).at.is_some() => {
             named!(QueryConsumerOffset: topic(topic, subscribe), group(consumer_group, subscribe))
         }
         QUERY_CONSUMER_OFFSET => match header::QueryConsumerOffset::decode(ext)? {
@@ -343,8 +340,10 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_HAS_UNIT_SUB_TOPIC_LIST
         | GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST => one(Need::every(Kind::Topic, Actions::LIST)),
         DELETE_TOPIC_IN_NAMESRV => named!(DeleteTopicInNamesrv: topic(topic, delete)),
-        PUT_KV_CONFIG | DELETE_KV_CONFIG => match (ext.str("namespace"), ext.str("key")) {
-            (Some(namespace), Some(topic)) if namespace == system::ORDER_TOPIC_CONFIG => {
+        PUT_KV_CONFIG | DELETE_KV_CONFIG => match header::KvKey::of(ext) {
+            header::KvKey { namespace: Some(namespace), key: Some(topic) }
+                if namespace == system::ORDER_TOPIC_CONFIG =>
+            {
                 one(Need::topic(topic, if code == PUT_KV_CONFIG { write } else { write | delete }))
             }
             _ => one(Need::cluster(update)),

@@ -7,6 +7,7 @@ use super::requests::Unfit;
 use crate::env::Credentials;
 use crate::proto::remoting::Head;
 use crate::proto::remoting::on_behalf::{CALLER_ADDRESS, is_vouched};
+use crate::proto::remoting::requests::CallerAddress;
 
 /// The client addresses that a request's rights are checked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +29,7 @@ impl Source {
     /// Determines the source of a request on a connection from `peer`. The inner credentials in `members` verify a
     /// caller address in its header.
     pub(crate) fn of(peer: SocketAddr, head: &Head<'_>, members: &[Arc<Credentials>]) -> Result<Source, Unfit> {
-        let Some(named) = head.ext.str(CALLER_ADDRESS) else { return Ok(peer.into()) };
+        let Some(named) = CallerAddress::of(&head.ext).address else { return Ok(peer.into()) };
         let named: SocketAddr =
             named.parse().map_err(|_| Unfit::Malformed(format!("the field `{CALLER_ADDRESS}` is not IP:PORT")))?;
         if members.iter().any(|member| is_vouched(head, named, &member.secret)) {

@@ -21,12 +21,6 @@ pub const PROGRESS_EVERY_MS: i64 = 1_000;
 pub const HOLD_MS: i64 = 20_000;
 /// A slave's delay before it retries a failed synchronization, in ms.
 pub const RETRY_MS: u64 = 1_000;
-/// A field of the response to WAIT_METADATA_CHANGE: the master has settings from SET_MESSAGE_REQUEST_MODE (pull or
-/// POP), which the slave must fetch together with the consumer groups.
-pub(crate) const HAS_MODES: &str = "hasModes";
-/// A field of the response to WAIT_METADATA_CHANGE: the offsets that were reset or lowered at the master, as JSON.
-/// Absent if the slave knows them all.
-pub(crate) const REWINDS: &str = "rewinds";
 /// After copying changes, a slave pauses for this many times as long as the copy took, to limit the load of large
 /// tables.
 const REST_FACTOR: u64 = 10;

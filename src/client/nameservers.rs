@@ -12,10 +12,9 @@ use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::rules::route::{MASTER_ID, Route, TEMPLATE_TOPIC};
 use super::timing::Deadline;
-use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{BrokerData, ClusterInfo, TopicList, TopicRouteData, from_slice};
 use crate::proto::message::names::{dlq_topic, group_of_retry_topic};
-use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::requests::{GetRouteInfoByTopic, GetRouteResponse, MayBeStale, RouteOptions};
 use crate::proto::remoting::{Command, request, response};
 
 /// How long to wait for a NameServer before also sending the request to the next one.
@@ -87,7 +86,7 @@ impl Shared {
             let is_last = step + 1 >= in_turn.len();
             let timeout = if is_last && stale.is_none() { WAIT_AFTER_REFUSAL } else { NEXT_AFTER };
             match self.env.clock.timeout(timeout, asked.next()).await {
-                Some(Some((_, Ok(answer)))) if answer.ext(MAY_BE_STALE).is_some() => stale = stale.or(Some(answer)),
+                Some(Some((_, Ok(answer)))) if MayBeStale::of(&answer).is_set => stale = stale.or(Some(answer)),
                 Some(Some((index, Ok(answer)))) => {
                     current.store(index, Ordering::Relaxed);
                     return Ok(answer);
@@ -114,8 +113,8 @@ impl Shared {
     /// members.
     pub async fn fetch_route(&self, topic: &str) -> Result<TopicRouteData, Error> {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-        let command =
-            Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
+        let options = RouteOptions { wants_member_addresses: true, ..RouteOptions::default() };
+        let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with_ext(&options);
         let answer = if self.topic_has_failover(topic) {
             self.ask_for_newest(command).await
         } else {
@@ -173,7 +172,7 @@ impl Shared {
             };
             until = Deadline::after(clock, until.left(clock).min(timeout));
         }
-        let counts = |answer: &Command| answer.ext(MAY_BE_STALE).is_none() || lacking <= addresses.len() / 2;
+        let counts = |answer: &Command| !MayBeStale::of(answer).is_set || lacking <= addresses.len() / 2;
         best.map(|(_, answer)| answer).filter(counts).ok_or(failure)
     }
 
@@ -212,7 +211,10 @@ impl Shared {
 
 /// Reads from a route response the epoch of each replica group with failover, by broker name.
 fn epochs_in(answer: &Command) -> BTreeMap<String, i64> {
-    answer.ext(FAILOVER_EPOCHS).and_then(|epochs| from_slice(epochs.as_bytes()).ok()).unwrap_or_default()
+    GetRouteResponse::of(answer)
+        .failover_epochs
+        .and_then(|epochs| from_slice(epochs.as_bytes()).ok())
+        .unwrap_or_default()
 }
 
 /// A sort key for route responses, higher for the newer route. The number of members counts last, because a partitioned
@@ -221,7 +223,7 @@ fn rank_of(answer: &Command) -> (i64, usize, bool, usize) {
     let brokers = read_body::<TopicRouteData>(answer).unwrap_or_default().without_standbys().broker_datas;
     let masters = brokers.iter().filter(|broker| broker.broker_addrs.contains_key(&MASTER_ID)).count();
     let members = brokers.iter().map(|broker| broker.broker_addrs.len()).sum();
-    let is_fresh = answer.ext(MAY_BE_STALE).is_none();
+    let is_fresh = !MayBeStale::of(answer).is_set;
     (epochs_in(answer).into_values().fold(0, i64::saturating_add), masters, is_fresh, members)
 }
 

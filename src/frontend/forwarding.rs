@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use crate::access::Caller;
 use crate::env::Env;
 use crate::proto::remoting::Command;
-use crate::proto::remoting::signature::ACCESS_KEY;
+use crate::proto::remoting::requests::Credentials;
 
 impl Caller {
     /// Prepares `command` for forwarding on behalf of this caller, by the server with this `env`. The other broker
@@ -15,7 +15,9 @@ impl Caller {
         command.name_caller(&env.on_behalf_of(self.peer), self.name());
         match (self.credentials(), self.name()) {
             (Some(credentials), _) => command.signed(&credentials),
-            (None, Some(name)) => command.with(ACCESS_KEY, name),
+            (None, Some(name)) => {
+                command.with_ext(&Credentials { access_key: Some(name.into()), signature: None, security_token: None })
+            }
             (None, None) => command,
         }
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::NameServer;
 use super::server::json;
-use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
+use crate::proto::remoting::requests::{GetUnroutedBrokers, GetUnroutedBrokersResponse};
 use crate::proto::remoting::{ExtFields, Response};
 
 const NAMES_MAX: usize = 64;
@@ -44,9 +44,10 @@ impl NameServer {
     /// The response to GET_UNROUTED_BROKERS.
     pub(super) fn unrouted_brokers(&self, ext: &ExtFields<'_>) -> Response {
         let response = json(&self.routes.unrouted.list());
-        let Some(topic) = ext.str(ASKED_TOPIC) else { return response };
+        let Some(topic) = GetUnroutedBrokers::of(ext).topic else { return response };
         let down = self.routes.departed.0.iter().filter(|(name, _)| !self.routes.brokers.contains_key(name.as_str()));
         let without = down.filter(|(_, departed)| !departed.topics.contains(&*topic)).map(|(name, _)| name.as_str());
-        response.with(WITHOUT_TOPIC, serde_json::Value::from_iter(without).to_string())
+        let without_topic = Some(serde_json::Value::from_iter(without).to_string().into());
+        response.with_ext(&GetUnroutedBrokersResponse { without_topic })
     }
 }

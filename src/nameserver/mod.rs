@@ -32,8 +32,6 @@ pub(crate) use client_sides::{ClientSides, Sighting};
 pub use kv::KvConfig;
 pub(crate) use outside::Side;
 pub use registration::{Master, Registration};
-pub use requests::{COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
-pub(crate) use requests::{GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub(crate) use shedding::{Freshness, Shedding};

@@ -6,7 +6,7 @@ use crate::proto::body::{self, DataVersion, KvTable, QueueData, RegisterBrokerBo
 use crate::proto::key_queues;
 use crate::proto::remoting::requests::{
     BrokerHeartbeat, QueryDataVersion, QueryDataVersionResponse, RegisterBroker, RegisterBrokerResponse,
-    RegisterTopicInNamesrv, UnregisterBroker,
+    RegisterTopicInNamesrv, RegistrationOptions, UnregisterBroker,
 };
 use crate::proto::remoting::{ExtFields, FieldError, Reason, Response, response};
 
@@ -15,37 +15,6 @@ use super::registration::{Master, RegisterError, Registered, Registration};
 use super::server::json;
 use super::topics::Queues;
 use super::{Effect, NameServer};
-
-/// Ext field of REGISTER_BROKER, sent by metaq's brokers and unknown to RocketMQ: `true` states that the body names every
-/// topic of the broker, so that others of it are gone.
-pub const COMPLETE_TOPIC_TABLE: &str = "completeTopicTable";
-
-/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` that the registrant has replaced.
-pub const DISPLACED_ADDRESS: &str = "displacedBrokerAddr";
-
-/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: the `ip:port` of the broker that holds the
-/// registrant's name and id with a newer epoch. The registration was ignored.
-pub const OUTRANKED_BY: &str = "outrankingBrokerAddr";
-
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: `true` states that controllers elect the master of this name.
-pub(crate) const HAS_FAILOVER: &str = "failover";
-
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the `host:port` that clients are to use for this broker name.
-pub(crate) const SERVICE_ADDRESS: &str = "serviceAddress";
-
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the `host:port` at which clients of the outside port reach the registrant.
-pub(crate) const OUTSIDE_ADDRESS: &str = "outsideAddress";
-
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the id that the controllers gave this broker's group.
-pub(crate) const GROUP_ID: &str = "groupId";
-
-/// Ext field of the response to REGISTER_BROKER, unknown to RocketMQ: `true` states that the registrant's whole table
-/// would change no route. This NameServer also reads [`REMOVED_TOPICS`].
-pub(crate) const HAS_TOPIC_TABLE: &str = "hasTopicTable";
-
-/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the body has only the topics that have changed, and this JSON array
-/// those that are gone.
-pub(crate) const REMOVED_TOPICS: &str = "removedTopics";
 
 impl NameServer {
     pub(super) fn register_broker(
@@ -61,7 +30,8 @@ impl NameServer {
         if header.body_crc32 != 0 && header.body_crc32 != body_checksum(body) {
             return refused("crc32 not match".into());
         }
-        let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
+        let RegistrationOptions { is_complete, removed_topics, has_failover, service_address, outside_address, .. } =
+            RegistrationOptions::of(ext);
         if !has_failover && let Some(remark) = self.refusal_of_retired(&header.broker_name) {
             return refused(remark);
         }
@@ -78,11 +48,9 @@ impl NameServer {
             Some((name.as_str(), list.as_str()))
         });
         let lists = lists.collect_map();
-        let service_address = ext.str(SERVICE_ADDRESS);
-        let outside_address = ext.str(OUTSIDE_ADDRESS);
-        let removed = ext.str(REMOVED_TOPICS).map(|names| serde_json::from_str::<Vec<String>>(&names));
+        let removed = removed_topics.map(|names| serde_json::from_str::<Vec<String>>(&names));
         let Ok(removed) = removed.transpose() else {
-            return refused(format!("{REMOVED_TOPICS} must be a JSON array of names"));
+            return refused("removedTopics must be a JSON array of names".into());
         };
         let registration = Registration {
             cluster: &header.cluster_name,
@@ -95,7 +63,7 @@ impl NameServer {
             acting_master: header.enable_acting_master,
             version: table.data_version,
             topics: &topics,
-            complete: ext.bool(COMPLETE_TOPIC_TABLE) == Some(true),
+            complete: is_complete,
             filter_servers: &registered.filter_server_list,
             has_failover,
             service_address: service_address.as_deref(),
@@ -112,22 +80,16 @@ impl NameServer {
                 }
             };
         self.note_name(&header.broker_name, (!has_failover).then_some(&header.cluster_name));
-        let mut answer = Response::success();
         let is_from_metaq = registration.complete || removed.is_some();
-        if is_from_metaq && self.routes.has_table_of(connection, &registration) {
-            answer = answer.with(HAS_TOPIC_TABLE, "true");
-        }
-        if let Some(Master { address, ha_address }) = master {
-            let master_addresses =
-                RegisterBrokerResponse { ha_server_addr: Some(ha_address.into()), master_addr: Some(address.into()) };
-            answer = answer.with_ext(&master_addresses);
-        }
-        if let Some(displaced) = displaced {
-            answer = answer.with(DISPLACED_ADDRESS, displaced);
-        }
-        if let Some(outranked_by) = outranked_by {
-            answer = answer.with(OUTRANKED_BY, outranked_by);
-        }
+        let (master_addr, ha_server_addr) =
+            master.map(|Master { address, ha_address }| (address.into(), ha_address.into())).unzip();
+        let mut answer = Response::success().with_ext(&RegisterBrokerResponse {
+            has_topic_table: is_from_metaq && self.routes.has_table_of(connection, &registration),
+            ha_server_addr,
+            master_addr,
+            displaced: displaced.map(Into::into),
+            outranked_by: outranked_by.map(Into::into),
+        });
         if self.settings().return_order_topic_config_to_broker
             && let Some(table) = self.kv.namespace(ORDER_TOPIC_CONFIG)
         {
@@ -227,7 +189,6 @@ impl From<&QueueData> for Queues {
 mod tests {
     use super::*;
     use crate::nameserver::KvConfig;
-    use crate::proto::body::unrouted::{ASKED_TOPIC, WITHOUT_TOPIC};
     use crate::proto::remoting::{Command, Head, own_request, request};
     use crate::proto::roster::{KNOWN_NAMES, RETIRED_NAMES};
 
@@ -276,16 +237,16 @@ mod tests {
         kv.put(RETIRED_NAMES, "a", "c", 10).unwrap();
         server.kv_saved(kv);
         assert_eq!(ask(&mut server, 0, &registration()).code, response::SYSTEM_ERROR);
-        assert_eq!(ask(&mut server, 0, &registration().with(HAS_FAILOVER, "true")).code, response::SUCCESS);
+        assert_eq!(ask(&mut server, 0, &registration().with("failover", "true")).code, response::SUCCESS);
     }
 
     #[test]
     fn a_broker_is_told_that_changes_are_enough_only_after_its_whole_table() {
         let mut server = nameserver();
-        let changes = registration().with(REMOVED_TOPICS, "[]");
-        let whole = registration().with(COMPLETE_TOPIC_TABLE, "true");
+        let changes = registration().with("removedTopics", "[]");
+        let whole = registration().with("completeTopicTable", "true");
         let responses = [&changes, &whole, &changes].map(|command| ask(&mut server, 0, command));
-        assert_eq!(responses.map(|it| field(&it, HAS_TOPIC_TABLE).is_some()), [false, true, true]);
+        assert_eq!(responses.map(|it| field(&it, "hasTopicTable").is_some()), [false, true, true]);
     }
 
     #[test]
@@ -312,8 +273,8 @@ mod tests {
         ask(&mut server, 0, &of_master(request::UNREGISTER_BROKER));
         assert_eq!(Vec::from_iter(server.routes.departed.with_keys()), ["a"]);
         for (topic, without) in [("Plain", "[]"), ("Other", r#"["a"]"#)] {
-            let question = Command::request(own_request::GET_UNROUTED_BROKERS).with(ASKED_TOPIC, topic);
-            assert_eq!(field(&ask(&mut server, 0, &question), WITHOUT_TOPIC), Some(without));
+            let question = Command::request(own_request::GET_UNROUTED_BROKERS).with("topic", topic);
+            assert_eq!(field(&ask(&mut server, 0, &question), "withoutTopic"), Some(without));
         }
     }
 

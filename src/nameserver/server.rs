@@ -7,12 +7,12 @@ use crate::config::pins::Pins;
 use crate::config::used;
 use crate::env::{Canaries, ConnectionId, Millis};
 use crate::proto::body::unrouted::UnroutedBroker;
-use crate::proto::body::{self, KV_DIGESTS, KvTable, TopicList};
+use crate::proto::body::{self, KvTable, TopicList};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, AddWritePermOfBrokerResponse, DeleteKvConfig, DeleteTopicInNamesrv, GetBrokerMemberGroup,
-    GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetTopicsByCluster, PutKvConfig,
-    WipeWritePermOfBroker, WipeWritePermOfBrokerResponse,
+    GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetRouteResponse, GetTopicsByCluster,
+    KvDigests, PutKvConfig, RouteOptions, WipeWritePermOfBroker, WipeWritePermOfBrokerResponse,
 };
 use crate::proto::remoting::{ExtFields, FieldError, Head, Reason, Response, own_request, request, response};
 
@@ -175,7 +175,8 @@ impl NameServer {
         {
             return Ok(Response::error(response::SYSTEM_ERROR, "name server not ready"));
         }
-        let zone = if ext.bool("__ZONE_MODE") == Some(true) { ext.str("__ZONE_NAME") } else { None };
+        let options = RouteOptions::of(ext);
+        let zone = if options.is_by_zone { options.zone_name } else { None };
         let Some(mut route) = self.routes.route(&topic, zone.as_deref()) else {
             let remark = format!("No topic route info in name server for the topic: {topic}{FAQ}");
             return Ok(Response::error(response::TOPIC_NOT_EXIST, remark));
@@ -189,7 +190,7 @@ impl NameServer {
         if side == Side::Outside {
             self.routes.bridge_switch_overs(now, &topic, &mut route);
             self.routes.show_outside_route(&topic, &mut route);
-        } else if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
+        } else if !options.wants_member_addresses {
             self.routes.bridge_switch_overs(now, &topic, &mut route);
             self.routes.show_service_addresses(&mut route);
         }
@@ -201,7 +202,7 @@ impl NameServer {
         if self.settings().standby_routes {
             self.routes.add_standbys(&topic, &mut route);
         }
-        Ok(json(&route).with(body::route::FAILOVER_EPOCHS, epochs))
+        Ok(json(&route).with_ext(&GetRouteResponse { failover_epochs: Some(epochs.into()), client_side: None }))
     }
 
     fn report_fenced(&mut self, now: Millis, body: &[u8]) -> Response {
@@ -283,8 +284,8 @@ impl NameServer {
     }
 
     fn list_kv(&self, ext: &ExtFields<'_>) -> Result<Response, FieldError> {
-        if ext.bool(KV_DIGESTS) == Some(true) {
-            return Ok(json(&KvTable { table: self.kv.digests() }).with(KV_DIGESTS, "true"));
+        if KvDigests::of(ext).is_set {
+            return Ok(json(&KvTable { table: self.kv.digests() }).with_ext(&KvDigests { is_set: true }));
         }
         let namespace = GetKvListByNamespace::decode(ext)?.namespace;
         Ok(match self.kv.namespace(&namespace) {

@@ -9,11 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HAS_FAILOVER, MASTER_ID};
+use super::MASTER_ID;
 use crate::env::{ConnectionId, Millis};
-use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE};
 use crate::proto::controller::{GroupReport, Overview};
-use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::requests::{About, GetRouteInfoByTopic, GetRouteResponse, MayBeStale, RegistrationOptions};
 use crate::proto::remoting::{Head, Language, Response, request};
 
 /// How long the controllers may lack a leader before routes count as stale. Longer than an election, during which a
@@ -48,9 +47,9 @@ impl Freshness {
         if self == Freshness::Fresh || !is_about_brokers {
             return Some(response);
         }
-        let has_failover = response.ext.iter().any(|(name, _)| name == FAILOVER_EPOCHS);
+        let has_failover = GetRouteResponse::of(&response).failover_epochs.is_some();
         let is_withheld = self == Freshness::CutOff && has_failover && matches!(language, Language::Cpp | Language::Go);
-        (!is_withheld).then(|| response.with(MAY_BE_STALE, "true"))
+        (!is_withheld).then(|| response.with_ext(&MayBeStale { is_set: true }))
     }
 }
 
@@ -93,8 +92,8 @@ impl Shedding {
             request::REGISTER_BROKER | request::BROKER_HEARTBEAT | request::QUERY_DATA_VERSION => {
                 self.clients.remove(&connection);
                 self.brokers.insert(connection);
-                let is_master = matches!(head.ext.i64("brokerId"), Ok(Some(MASTER_ID)));
-                if is_local && is_master && head.ext.bool(HAS_FAILOVER) == Some(true) {
+                let is_master = About::of(&head.ext).broker_id == Some(MASTER_ID);
+                if is_local && is_master && RegistrationOptions::of(&head.ext).has_failover {
                     self.local_masters.insert(connection);
                 } else {
                     self.local_masters.remove(&connection);
@@ -295,11 +294,11 @@ mod tests {
 
     #[test]
     fn only_clients_that_no_close_moves_go_without_a_response() {
-        let route = Response::success().with(FAILOVER_EPOCHS, "{}");
+        let route = Response::success().with("failoverEpochs", "{}");
         let gets = |freshness: Freshness, language, route: &Response| {
             freshness.apply(request::GET_ROUTEINFO_BY_TOPIC, language, route.clone())
         };
-        let marked = Some(route.clone().with(MAY_BE_STALE, "true"));
+        let marked = Some(route.clone().with("mayBeStale", "true"));
         assert_eq!(gets(Freshness::Fresh, Language::Go, &route), Some(route.clone()));
         assert_eq!(gets(Freshness::MayBeStale, Language::Cpp, &route), marked);
         assert_eq!(gets(Freshness::CutOff, Language::Java, &route), marked);

@@ -13,10 +13,6 @@ use super::remoting::Reason;
 use super::standby::StandbyLag;
 use crate::env::Millis;
 
-/// A field of CONTROLLER_HEARTBEAT and CHANGE_GROUP: the broker cannot reach the leader, so a follower should pass the
-/// request on.
-pub(crate) const RELAY: &str = "relay";
-
 /// The most former ids that a recovered group remembers.
 pub(crate) const FORMER_GROUPS_MAX: usize = 16;
 

@@ -22,20 +22,20 @@ use super::body::{
     ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, JsonError, SubscriptionGroupWrapper,
     TopicConfigSerializeWrapper, from_slice, to_vec,
 };
-use super::remoting::requests::{NextPage, TablePage};
+use super::remoting::requests::{NextPage, TableOptions, TablePage};
 use super::remoting::{Command, FieldError, HeadError};
 
 /// How much of a table goes into a page, in bytes of JSON, its last entry aside. A larger entry gets a page of its own.
 pub const PAGE_BYTES: usize = 4 << 20;
-/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: pages leave out the groups that the broker would create by itself.
-pub(crate) const ONLY_DECLARED: &str = "onlyDeclared";
 /// Pages that a table may have: 4 GiB, several times what the largest tables hold.
 const PAGES_MAX: usize = 1_024;
 
 /// A table that comes in pages.
 pub trait Paged: DeserializeOwned {
-    /// An ext field that the request must set to `true` to get an optional part of the table.
-    const FLAG: Option<&'static str> = None;
+    /// The optional parts of the table that the request asks for.
+    fn options() -> TableOptions {
+        TableOptions::default()
+    }
 
     /// Appends the next page to the table.
     fn append(&mut self, page: Self);
@@ -103,6 +103,11 @@ pub enum PageError {
     Endless,
 }
 
+/// The last key of the page in `answer`, unless it is the last page.
+pub(crate) fn next_key(answer: &Command) -> Option<String> {
+    NextPage::decode(&answer.ext_fields().ok()?).ok()?.next_key.map(String::from)
+}
+
 /// Builds the requests for a table's pages, and assembles the responses.
 #[derive(Debug)]
 pub struct Pages<T> {
@@ -116,11 +121,7 @@ pub struct Pages<T> {
 impl<T: Paged> Pages<T> {
     /// Prepares to fetch the table of request `code`, in pages of about `bytes`.
     pub fn new(code: i32, bytes: usize) -> Pages<T> {
-        let mut request = Command::request(code);
-        if let Some(flag) = T::FLAG {
-            request = request.with(flag, "true");
-        }
-        Pages::of(request, bytes)
+        Pages::of(Command::request(code).with_ext(&T::options()), bytes)
     }
 
     /// Like [`Pages::new`], for a request that has fields of its own.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::{ConnectionId, Millis};
-use metaq::nameserver::{COMPLETE_TOPIC_TABLE, Effect, KvConfig, NameServer, body_checksum};
+use metaq::nameserver::{Effect, KvConfig, NameServer, body_checksum};
 use metaq::proto::body::{
     ClusterInfo, DataVersion, RegisterBrokerBody, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicRouteData,
     from_slice,

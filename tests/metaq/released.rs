@@ -174,7 +174,7 @@ impl Fixture {
         assert!(String::from_utf8_lossy(&settings.body).contains("scanNotActiveBrokerInterval=4321\n"));
         let header = GetKvConfig { namespace: "fixture".into(), key: "key".into() };
         let answer = self.nameserver.get(Command::request(request::GET_KV_CONFIG).with_ext(&header)).await;
-        assert_eq!(GetKvConfigResponse::decode(&answer.ext_fields().unwrap()).unwrap().value.as_deref(), Some("value"));
+        assert_eq!(GetKvConfigResponse::of(&answer).value.as_deref(), Some("value"));
         assert_eq!(self.rows(&["topic", "order", "Orders"], &["broker", "queues"]), json!([["broker-a", 2]]));
     }
 

@@ -286,11 +286,10 @@ fn brokers_register() {
         });
     }
     with(26, |head, _| {
-        let expected = RegisterBrokerResponse { ha_server_addr: None, master_addr: None };
-        assert_eq!(RegisterBrokerResponse::decode(&head.ext), Ok(expected));
+        assert_eq!(RegisterBrokerResponse::of(&head.ext), RegisterBrokerResponse::default());
     });
     with(32, |head, _| {
-        let answer = RegisterBrokerResponse::decode(&head.ext).unwrap();
+        let answer = RegisterBrokerResponse::of(&head.ext);
         assert_eq!(answer.ha_server_addr.as_deref(), Some("192.0.2.2:13912"));
         assert_eq!(answer.master_addr.as_deref(), Some("127.0.0.1:13911"));
     });

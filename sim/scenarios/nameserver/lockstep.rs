@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::nameserver::{DISPLACED_ADDRESS, ORDER_TOPIC_CONFIG, OUTRANKED_BY};
+use metaq::nameserver::ORDER_TOPIC_CONFIG;
 use metaq::proto::body::route::GetBrokerMemberGroupResponseBody;
 use metaq::proto::body::{KvTable, TopicList, from_slice, to_vec};
 use metaq::proto::remoting::response::{SUCCESS, SYSTEM_ERROR};
@@ -210,8 +210,8 @@ impl Lockstep {
         let command = register(&told, self.random.chance(500), is_intact);
         let answer = self.call(connection, command).await?;
         let master = answer.ext("masterAddr");
-        let displaced = answer.ext(DISPLACED_ADDRESS);
-        let got = Registered { master, displaced, outranked_by: answer.ext(OUTRANKED_BY) };
+        let displaced = answer.ext("displacedBrokerAddr");
+        let got = Registered { master, displaced, outranked_by: answer.ext("outrankingBrokerAddr") };
         let is_taken = expected.is_some();
         same(&format!("the response to {told:?}"), (answer.code == SUCCESS).then_some(got), expected)?;
         same("the master's HA address", answer.ext("haServerAddr"), master.map(ha_address).as_deref())?;

@@ -1,6 +1,6 @@
 //! A broker process that exists only as what it tells a NameServer, so it can also say things late and out of order.
 
-use metaq::nameserver::{COMPLETE_TOPIC_TABLE, body_checksum};
+use metaq::nameserver::body_checksum;
 use metaq::proto::body::{DataVersion, QueueData, RegisterBrokerBody, TopicConfig, TopicConfigSerializeWrapper};
 use metaq::proto::remoting::requests::RegisterBroker;
 use metaq::proto::remoting::{Command, request};
@@ -119,7 +119,7 @@ pub(super) fn register(told: &Registration, compressed: bool, is_intact: bool) -
     });
     let command = command.with_body(body);
     if told.is_complete {
-        return command.with(COMPLETE_TOPIC_TABLE, "true");
+        return command.with("completeTopicTable", "true");
     }
     command
 }

@@ -10,9 +10,8 @@ use futures::{FutureExt, StreamExt};
 use crate::actors::state::{NameServers, Node};
 use crate::nameserver::Sighting;
 use crate::net::Remote;
-use crate::proto::body::route::{CLIENT_SIDE, MAY_BE_STALE, MEMBER_ADDRESSES, SIDE_OF};
 use crate::proto::body::{TopicRouteData, from_slice};
-use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::requests::{GetRouteInfoByTopic, GetRouteResponse, MayBeStale, RouteOptions};
 use crate::proto::remoting::{Command, request, response};
 
 /// How long after connecting a NameServer's routes may be incomplete: it starts empty, and brokers register within this
@@ -70,22 +69,25 @@ pub(crate) async fn ask_all(node: &Node, topic: &str, last: Option<&TopicRouteDa
 /// Asks all NameServers at which port the client at `ip` has got the route of `topic`.
 pub(crate) async fn side_of(node: &Node, topic: &str, ip: IpAddr) -> Option<Sighting> {
     let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(SIDE_OF, &ip.to_string());
+    let options = RouteOptions { side_of: Some(ip.to_string().into()), ..RouteOptions::default() };
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with_ext(&options);
     let remotes = node.nameservers.all(&node.settings().config);
     let queries: FuturesUnordered<_> = remotes.iter().map(|it| it.call(command.clone(), NameServers::LIMIT)).collect();
     let mut responses = queries.take_until(node.env.clock.sleep(SIDE_WITHIN));
     let mut best = None;
     while let Some(response) = responses.next().await {
-        best = best.max(response.ok().and_then(|response| Sighting::named(response.ext(CLIENT_SIDE)?)));
+        best =
+            best.max(response.ok().and_then(|response| Sighting::named(&GetRouteResponse::of(&response).client_side?)));
     }
     best
 }
 
 async fn ask(remote: &Remote, topic: &str, last: Option<&TopicRouteData>) -> RouteResponse {
     let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
+    let options = RouteOptions { wants_member_addresses: true, ..RouteOptions::default() };
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with_ext(&options);
     let Ok(answer) = remote.call(command, NameServers::LIMIT).await else { return RouteResponse::Nothing };
-    let route = if answer.ext(MAY_BE_STALE).is_some() { RouteResponse::MayBeStale } else { RouteResponse::Route };
+    let route = if MayBeStale::of(&answer).is_set { RouteResponse::MayBeStale } else { RouteResponse::Route };
     let found = match answer.code {
         response::SUCCESS => {
             from_slice(&answer.body).map(TopicRouteData::without_standbys).map_or(RouteResponse::Nothing, route)

@@ -1,11 +1,14 @@
 //! Serves the controller requests of RocketMQ's `mqadmin`. Those of Apache brokers are refused, because they do not
 //! follow metaq's rules for the in-sync set.
 
+use std::borrow::Cow;
+
 use serde_json::{Map, Value, json};
 
 use super::{ControllerHandle, Declined};
 use crate::maps::CollectMap;
 use crate::proto::controller::{Group, Order, Overview};
+use crate::proto::remoting::requests::{ControllerMetadataResponse, ControllerOrder, ElectMasterResponse};
 use crate::proto::remoting::{ExtFields, Response, request, response};
 
 /// RocketMQ's response codes.
@@ -61,8 +64,9 @@ impl Request {
     /// Decodes a controller request of `mqadmin`. Returns `None` for any other code, and the error response for an
     /// invalid request.
     pub(crate) fn decode(code: i32, ext: &ExtFields<'_>, body: &[u8]) -> Option<Result<Request, Response>> {
-        let text = |key: &str| ext.str(key).map(|value| value.trim().to_owned()).unwrap_or_default();
-        let group = || Named { name: text("brokerName"), cluster: text("clusterName") };
+        let order = ControllerOrder::of(ext);
+        let text = |value: &Option<Cow<'_, str>>| value.as_deref().unwrap_or_default().trim().to_owned();
+        let group = || Named { name: text(&order.broker_name), cluster: text(&order.cluster_name) };
         let invalid = |remark: &str| Err(Response::error(INVALID_REQUEST, remark));
         Some(match code {
             request::CONTROLLER_GET_METADATA_INFO => Ok(Request::Metadata),
@@ -70,13 +74,13 @@ impl Request {
             request::CONTROLLER_GET_SYNC_STATE_DATA => serde_json::from_slice(body)
                 .map(Request::Sets)
                 .or_else(|_| invalid("the body is not a list of broker names")),
-            request::CONTROLLER_ELECT_MASTER if text("designateElect") != "true" => Err(not_for_brokers()),
-            request::CONTROLLER_ELECT_MASTER => match text("brokerId").parse::<i64>() {
+            request::CONTROLLER_ELECT_MASTER if text(&order.designate_elect) != "true" => Err(not_for_brokers()),
+            request::CONTROLLER_ELECT_MASTER => match text(&order.broker_id).parse::<i64>() {
                 Ok(id) => Ok(Request::Elect { group: group(), id: u64::try_from(id).ok() }),
                 Err(_) => invalid("brokerId is not a number"),
             },
             request::CLEAN_BROKER_DATA => {
-                match text("brokerControllerIdsToClean").split_terminator(';').map(|id| id.trim().parse()).collect() {
+                match text(&order.ids_to_clean).split_terminator(';').map(|id| id.trim().parse()).collect() {
                     Ok(ids) => Ok(Request::Clean { group: group(), ids }),
                     Err(_) => invalid("brokerControllerIdsToClean is not a list of ids separated by `;`"),
                 }
@@ -142,12 +146,14 @@ fn metadata(overview: &Overview) -> Result<Response, Response> {
         .ok_or_else(|| Response::error(response::CONTROLLER_NOT_LEADER, "the controllers have no leader"))?;
     let all = &overview.controllers;
     let id = all.iter().filter(|it| it.address == *leader).max_by_key(|it| it.votes).map_or(0, |it| it.id);
-    Ok(Response::success()
-        .with("group", "metaq")
-        .with("controllerLeaderId", id.to_string())
-        .with("controllerLeaderAddress", leader)
-        .with("isLeader", overview.leads.to_string())
-        .with("peers", all.iter().map(|it| format!("{}:{};", it.id, it.address)).collect::<String>()))
+    let peers: String = all.iter().map(|it| format!("{}:{};", it.id, it.address)).collect();
+    Ok(Response::success().with_ext(&ControllerMetadataResponse {
+        group: "metaq".into(),
+        leader_id: id,
+        leader_address: leader.into(),
+        is_leader: overview.leads,
+        peers: peers.into(),
+    }))
 }
 
 /// The group's version as RocketMQ's `syncStateSetEpoch`, which has only 32 bits.
@@ -188,12 +194,13 @@ fn elected(name: &str, group: &Group) -> Response {
         "brokerMemberGroup": { "cluster": group.cluster, "brokerName": name, "brokerAddrs": addresses },
         "syncStateSet": group.trusted().collect::<Vec<_>>(),
     });
-    Response::success()
-        .with("masterBrokerId", id.to_string())
-        .with("masterAddress", &master.address)
-        .with("masterEpoch", group.epoch.to_string())
-        .with("syncStateSetEpoch", set_epoch(group).to_string())
-        .with_body(body.to_string())
+    let header = ElectMasterResponse {
+        master_id: id,
+        master_address: master.address.as_str().into(),
+        master_epoch: group.epoch,
+        set_epoch: set_epoch(group),
+    };
+    Response::success().with_ext(&header).with_body(body.to_string())
 }
 
 /// Checks that all `ids` may be removed from the group, before any is. `isCleanLivingBroker` is ignored, since a

@@ -43,7 +43,7 @@ pub(crate) fn absent() -> Response {
 pub(crate) struct Caller {
     pub connection: ConnectionId,
     pub ip: IpAddr,
-    /// Whether the request has the field [`RELAY`](crate::proto::controller::RELAY).
+    /// Whether the request is marked with [`WantsRelay`](crate::proto::remoting::requests::WantsRelay).
     pub wants_relay: bool,
 }
 

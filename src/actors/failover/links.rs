@@ -14,7 +14,8 @@ use serde::de::DeserializeOwned;
 use crate::actors::by_name;
 use crate::env::{Canary, Env, Millis, Published, Retry, SKEW_MS_MAX, spawn};
 use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
-use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, RELAY};
+use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
+use crate::proto::remoting::requests::WantsRelay;
 use crate::proto::remoting::{Command, own_request, response};
 
 /// How long a connection attempt may take, and how late the response to a heartbeat may be.
@@ -260,7 +261,7 @@ impl Links {
         limit: Duration,
     ) -> Result<T, String> {
         let command = Command::request(code).with_body(serde_json::to_vec(body).map_err(|error| error.to_string())?);
-        let command = if self.wants_relay() { command.with(RELAY, "true") } else { command };
+        let command = command.with_ext(&WantsRelay { is_set: self.wants_relay() });
         let answer = connection.call(&*self.env.clock, command, limit).await.map_err(|error| error.to_string())?;
         match answer.code {
             response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|error| error.to_string()),

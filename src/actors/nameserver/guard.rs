@@ -10,14 +10,14 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::Semaphore;
 
-use crate::access::requests::{LAST_RESORT, describe_change, needs};
+use crate::access::requests::{describe_change, needs};
 use crate::access::{Denied, Rules, Source};
 use crate::actors::controller::ControllerHandle;
 use crate::actors::security::{AuditLog, Members, Security};
 use crate::env::Env;
 use crate::net::{NoRequests, OwnedConnection, connect};
 use crate::proto::body::{ClusterInfo, from_slice};
-use crate::proto::remoting::requests::CheckAccess;
+use crate::proto::remoting::requests::{CheckAccess, LastResort};
 use crate::proto::remoting::signature::Signed;
 use crate::proto::remoting::{Command, Head, RawFrame, Response, Serialization, own_request, response};
 
@@ -126,7 +126,8 @@ impl Guard {
         if let Some(controller) = controller.filter(|_| verdict.is_none() && code == own_request::ORDER_GROUP) {
             let groups = controller.overview().await.map(|overview| overview.groups).unwrap_or_default();
             let applicants = groups.into_values().flat_map(|report| report.applicants).take(MASTERS_ASKED_MAX);
-            verdict = self.ask_all(&Vec::from_iter(applicants), &command.with(LAST_RESORT, "true")).await;
+            let command = command.with_ext(&LastResort { is_set: true });
+            verdict = self.ask_all(&Vec::from_iter(applicants), &command).await;
         }
         match verdict.unwrap_or(Err(Denied::Unconfirmed)) {
             Ok(()) => {

@@ -36,10 +36,10 @@ use crate::nameserver::ClientSides;
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
 use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle};
-use crate::proto::body::route::{CLIENT_SIDE, SIDE_OF};
-use crate::proto::body::route::{NAMESERVER_ID, PINNED_SETTINGS, SETTINGS_IN_EFFECT};
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
-use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
+use crate::proto::remoting::requests::{
+    About, GetRouteResponse, NameServerConfigResponse, NotifyMinBrokerIdChange, RouteOptions,
+};
 use crate::proto::remoting::{Command, Head, Response, Serialization, request, response};
 use crate::proto::standby::StandbyStatus;
 
@@ -300,7 +300,7 @@ struct Arguments {
 }
 
 struct State {
-    /// This NameServer's id, which GET_NAMESRV_CONFIG returns as [`NAMESERVER_ID`].
+    /// This NameServer's id, which GET_NAMESRV_CONFIG returns in [`NameServerConfigResponse`].
     id: String,
     env: Env,
     rules: NameServer,
@@ -380,13 +380,11 @@ impl State {
     fn answer(&mut self, request: &Request, effects: &mut Vec<Effect>) -> Response {
         match Head::parse(request.serialization, &request.header) {
             Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
-                let mut response = Response::success().with(NAMESERVER_ID, self.id.clone());
-                if let Some(values) = self.rules.pending_settings().in_effect() {
-                    response = response.with(SETTINGS_IN_EFFECT, values);
-                }
-                if let Some(pins) = self.rules.pins().to_text() {
-                    response = response.with(PINNED_SETTINGS, pins);
-                }
+                let mut response = Response::success().with_ext(&NameServerConfigResponse {
+                    id: Some(self.id.as_str().into()),
+                    in_effect: self.rules.pending_settings().in_effect().map(Into::into),
+                    pinned: self.rules.pins().to_text().map(Into::into),
+                });
                 let warnings = self.warnings();
                 if !warnings.is_empty() {
                     response.remark = Some(warnings.join("; "));
@@ -394,7 +392,7 @@ impl State {
                 response.with_body(self.rules.settings().to_properties())
             }
             Ok(head) => {
-                let names_template = || head.ext.str("topic").is_some_and(|topic| topic == AUTO_CREATE_TOPIC);
+                let names_template = || About::of(&head.ext).topic.is_some_and(|topic| topic == AUTO_CREATE_TOPIC);
                 if let Some(controller) = self.controller.as_ref().filter(|_| names_template()) {
                     self.rules.set_managed_groups(controller.managed_groups());
                 }
@@ -415,16 +413,15 @@ impl State {
         if !self.has_outside_port || head.code != request::GET_ROUTEINFO_BY_TOPIC {
             return None;
         }
-        let topic = head.ext.str("topic")?;
+        let topic = About::of(&head.ext).topic?;
         let now = now(&self.env);
-        let Some(client) = head.ext.str(SIDE_OF) else {
+        let Some(client) = RouteOptions::of(&head.ext).side_of else {
             self.client_sides.note(&topic, request.peer, request.side, now);
             return None;
         };
-        Some(match self.client_sides.find(&topic, client.parse().ok()?, now) {
-            Some(sighting) => Response::success().with(CLIENT_SIDE, sighting.name()),
-            None => Response::success(),
-        })
+        let client_side =
+            self.client_sides.find(&topic, client.parse().ok()?, now).map(|sighting| sighting.name().into());
+        Some(Response::success().with_ext(&GetRouteResponse { client_side, failover_epochs: None }))
     }
 
     /// The warnings that `metaq cluster health` shows for this NameServer.

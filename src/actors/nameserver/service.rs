@@ -19,11 +19,10 @@ use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::config::broker::budgets::fitted;
 use crate::env::{BoxFuture, ConnectionId, ConnectionSlot, Party, Stream};
-use crate::nameserver::{Freshness, GROUP_ID, Side};
+use crate::nameserver::{Freshness, Side};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
-use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::body::{peers, to_vec};
-use crate::proto::controller::RELAY;
+use crate::proto::remoting::requests::{About, AskedOutside, RegistrationOptions, WantsRelay};
 use crate::proto::remoting::{
     Head, RawFrame, Response, Serialization, encode_response, own_request, request, response,
 };
@@ -152,8 +151,8 @@ impl NameServerService {
         let Some(controller) = self.controller.as_ref().filter(|_| head.code == request::REGISTER_BROKER) else {
             return Ok(());
         };
-        let claimed = head.ext.str(GROUP_ID).and_then(|id| id.parse::<u64>().ok());
-        let known = head.ext.str("brokerName").and_then(|name| controller.group_id(&name));
+        let claimed = RegistrationOptions::of(&head.ext).group_id;
+        let known = About::of(&head.ext).broker_name.and_then(|name| controller.group_id(&name));
         if claimed.zip(known).is_some_and(|(claimed, known)| claimed != known) {
             let remark = "this NameServer belongs to another cluster with the same brokerName; check namesrvAddr";
             return Err(Response::error(response::SYSTEM_ERROR, remark));
@@ -310,7 +309,7 @@ impl Service for NameServerService {
             let caller = controller_service::Caller {
                 connection: connection.id,
                 ip: connection.peer.ip().to_canonical(),
-                wants_relay: head.ext.str(RELAY).is_some(),
+                wants_relay: WantsRelay::of(&head.ext).is_set,
             };
             let side = self.side;
             let code = head.code;
@@ -318,10 +317,7 @@ impl Service for NameServerService {
             let response = async move {
                 let _permit = permit;
                 let response = controller.serve(caller, code, &body).await;
-                match side {
-                    Side::Inside => response,
-                    Side::Outside => response.with(ASKED_OUTSIDE, "true"),
-                }
+                response.with_ext(&AskedOutside { is_set: side == Side::Outside })
             };
             Ok((check, Job::Other(response.boxed())))
         });

@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use crate::proto::remoting::requests::{PullHeader, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic};
+use crate::proto::remoting::requests::{
+    PullHeader, QueryMessage, Routing, SendHeader, SendNames, UpdateAndCreateTopic,
+};
 use crate::proto::remoting::{Command, Serialization, Text, request};
 
 /// Added to a slot's number to make the request's `opaque`, so that it always has ten digits and can be patched in
@@ -110,8 +112,14 @@ impl Template {
             request_source: None,
             proxy_forward_client_id: None,
         };
-        let mut command = Command::request(request::PULL_MESSAGE).with_ext(&header);
-        command.ext.push("bname", broker);
+        let routing = Routing {
+            broker_name: Some(broker.into()),
+            namespace: None,
+            namespaced: None,
+            oneway: None,
+            logical: None,
+        };
+        let command = Command::request(request::PULL_MESSAGE).with_ext(&header).with_ext(&routing);
         Template::new(command, "queueId", messages, 0)
     }
 

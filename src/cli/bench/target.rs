@@ -11,9 +11,8 @@ use super::wire::Wire;
 use crate::env::Clock;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
-use crate::proto::body::route::MEMBER_ADDRESSES;
 use crate::proto::body::{self, TopicRouteData};
-use crate::proto::remoting::requests::{GetMaxOffset, GetRouteInfoByTopic, OffsetResponse};
+use crate::proto::remoting::requests::{GetMaxOffset, GetRouteInfoByTopic, OffsetResponse, RouteOptions};
 use crate::proto::remoting::{Command, Serialization, frame, request, response};
 
 /// The timeout of one request.
@@ -91,7 +90,8 @@ fn route_of_default(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str) -> R
 /// The route of a topic; `None` if there is none.
 fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) -> Result<Option<TopicRouteData>> {
     let ask = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: None };
-    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask).with(MEMBER_ADDRESSES, "true");
+    let options = RouteOptions { wants_member_addresses: true, ..RouteOptions::default() };
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask).with_ext(&options);
     let mut failure = None;
     for nameserver in nameservers.split(';').filter(|address| !address.is_empty()) {
         match call(clock, wire, nameserver, &command) {

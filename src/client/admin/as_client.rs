@@ -9,13 +9,13 @@ use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::TopicRouteData;
 use crate::proto::message::record::{BodyCrc, iterate};
 use crate::proto::message::system::TOOLS_GROUP;
-use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::requests::{GetRouteInfoByTopic, PullHeader, StoredAs};
 use crate::proto::remoting::{Command, request, response};
 
 /// The `sysFlag` of a long-polling pull that carries its subscription.
-const WAITS_WITH_SUBSCRIPTION: &str = "6";
+const WAITS_WITH_SUBSCRIPTION: i32 = 6;
 /// The long-polling time of a pull. A send may be acknowledged before its message is confirmed and readable.
-const PULL_WAIT_MS: &str = "2000";
+const PULL_WAIT_MS: i64 = 2000;
 
 impl Admin {
     /// The master address that clients get for this replica group, from the route of the topic named after the group.
@@ -31,28 +31,28 @@ impl Admin {
     /// Sends a message to the first queue of `topic` at this address, and returns its offset. It creates no topic.
     pub(crate) async fn send_at(&self, address: &str, topic: &str, body: &[u8]) -> Result<i64, Error> {
         let answer = self.ask(address, self.send_request(topic, topic, body.to_vec())).await?;
-        let offset = answer.ext("queueOffset").and_then(|offset| offset.parse().ok());
+        let offset = StoredAs::of(&answer).queue_offset;
         offset.ok_or_else(|| Error::Malformed { address: address.to_owned(), what: "no queueOffset".to_owned() })
     }
 
     /// Pulls the message at `offset` in the first queue of `topic` from `address`, and returns its body.
     pub(crate) async fn pull_at(&self, address: &str, topic: &str, offset: i64) -> Result<Vec<u8>, Error> {
-        let offset = offset.to_string();
-        let fields = [
-            ("consumerGroup", TOOLS_GROUP),
-            ("topic", topic),
-            ("queueId", "0"),
-            ("queueOffset", &offset),
-            ("maxMsgNums", "1"),
-            ("sysFlag", WAITS_WITH_SUBSCRIPTION),
-            ("commitOffset", "0"),
-            ("suspendTimeoutMillis", PULL_WAIT_MS),
-            ("subscription", "*"),
-            ("subVersion", "0"),
-            ("expressionType", "TAG"),
-        ];
-        let pull = Command::request(request::PULL_MESSAGE);
-        let pull = fields.into_iter().fold(pull, |pull, (name, value)| pull.with(name, value));
+        let pull = Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
+            consumer_group: TOOLS_GROUP.into(),
+            topic: topic.into(),
+            queue_id: 0,
+            queue_offset: offset,
+            max_msg_nums: 1,
+            sys_flag: WAITS_WITH_SUBSCRIPTION,
+            commit_offset: 0,
+            suspend_timeout_millis: PULL_WAIT_MS,
+            subscription: Some("*".into()),
+            sub_version: 0,
+            expression_type: Some("TAG".into()),
+            max_msg_bytes: None,
+            request_source: None,
+            proxy_forward_client_id: None,
+        });
         let answer = self.client.connections.call(address, pull, ANSWER_LIMIT).await?;
         if answer.code != response::SUCCESS {
             return Err(refusal(address, answer));

@@ -11,8 +11,8 @@ use crate::client::error::Error;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::maps::CollectMap;
 use crate::proto::body::BrokerData;
-use crate::proto::body::route::ASKED_OUTSIDE;
 use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
+use crate::proto::remoting::requests::AskedOutside;
 use crate::proto::remoting::{Command, own_request, response};
 use crate::proto::standby::StandbyStatus;
 
@@ -31,7 +31,7 @@ pub(crate) struct Controllers {
 
 impl Controllers {
     pub(super) fn read(asked: &str, answer: &Command) -> Result<Controllers, Error> {
-        let is_outside = answer.ext(ASKED_OUTSIDE).is_some();
+        let is_outside = AskedOutside::of(answer).is_set;
         Ok(Controllers { asked: asked.to_owned(), is_outside, overview: read(asked, answer)? })
     }
 

@@ -16,10 +16,10 @@ use crate::proto::body::{
 };
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
-use crate::proto::pages::{ONLY_DECLARED, Pages};
+use crate::proto::pages::{Pages, next_key};
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, GetConsumerConnectionList, GetConsumerRunningInfo, GetProducerConnectionList,
-    QueryTopicConsumeByWho, QueryTopicsByConsumer,
+    QueryTopicConsumeByWho, QueryTopicsByConsumer, TableOptions,
 };
 use crate::proto::remoting::{Command, request, response};
 
@@ -82,9 +82,10 @@ impl Admin {
         bytes: usize,
     ) -> Result<(BTreeMap<String, SubscriptionGroupConfig>, Option<String>), Error> {
         let pages = Pages::<SubscriptionGroupWrapper>::new(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG, bytes);
-        let answer = self.ask(address, pages.first().with(ONLY_DECLARED, "true")).await?;
+        let options = TableOptions { only_declared: true, ..TableOptions::default() };
+        let answer = self.ask(address, pages.first().with_ext(&options)).await?;
         let groups = read_body::<SubscriptionGroupWrapper>(&answer)?.subscription_group_table;
-        Ok((groups, answer.ext("nextKey").map(str::to_owned)))
+        Ok((groups, next_key(&answer)))
     }
 
     /// Deletes a group's settings on every broker and, if `with_offsets` is set, its offsets. Its retry and dead-letter

@@ -6,7 +6,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::ClusterInfo;
-use crate::proto::body::route::MAY_BE_STALE;
+use crate::proto::remoting::requests::MayBeStale;
 use crate::proto::remoting::{Command, Reason};
 
 impl Admin {
@@ -41,7 +41,7 @@ impl Admin {
         let mut failed = None;
         for (address, answer) in awaited.into_iter().zip(answers) {
             match answer {
-                Ok(answer) if answer.ext(MAY_BE_STALE).is_some() => stale.push(address),
+                Ok(answer) if MayBeStale::of(&answer).is_set => stale.push(address),
                 Ok(_) | Err(Error::Refused { .. }) => fresh.push(address),
                 Err(Error::Closed) => return Err(Error::Closed),
                 Err(error) => failed = Some(error),

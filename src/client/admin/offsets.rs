@@ -8,8 +8,10 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::env::Millis;
 use crate::proto::body::ResetOffsetBody;
-use crate::proto::body::changes::{COMMAND, LINE};
-use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset, SKIPPED, SkipMessage};
+use crate::proto::body::changes::LINE;
+use crate::proto::remoting::requests::{
+    CloneGroupOffset, OffsetsCommand, ResetOffset, SkipMessage, SkipMessageResponse,
+};
 use crate::proto::remoting::{Command, own_request, request};
 
 /// The target of an offset reset.
@@ -154,7 +156,7 @@ impl Admin {
     /// Sends SKIP_MESSAGE, which moves a group past one message. Returns `false` if the group was already past it.
     pub(crate) async fn skip_on(&self, master: &str, header: &SkipMessage<'_>) -> Result<bool, Error> {
         let response = self.change(master, self.offsets_request(own_request::SKIP_MESSAGE).with_ext(header)).await?;
-        Ok(response.ext(SKIPPED) == Some("true"))
+        Ok(SkipMessageResponse::of(&response).is_skipped == Some(true))
     }
 
     /// Copies one group's offsets to another, for one topic or for all. Neither group should be running.
@@ -204,7 +206,7 @@ impl Admin {
     /// changes.
     pub(super) fn offsets_request(&self, code: i32) -> Command {
         let line = self.line.as_ref().map_or_else(String::new, |name| format!("{LINE}{name} "));
-        Command::request(code).with(COMMAND, &format!("{line}{}", self.client.id))
+        Command::request(code).with_ext(&OffsetsCommand { id: Some(format!("{line}{}", self.client.id).into()) })
     }
 }
 

@@ -7,7 +7,7 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::maps::CollectMap;
 use crate::proto::key_queues::{ATTRIBUTE, KeyQueues, parse, print};
-use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, PutKvConfig};
+use crate::proto::remoting::requests::{DeleteKvConfig, GetKvConfig, GetKvConfigResponse, PutKvConfig};
 use crate::proto::remoting::{Command, request, response};
 
 /// The namespace of the NameServers' key-value table that holds the key queues of topics.
@@ -46,7 +46,7 @@ impl Admin {
         let header = GetKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
         let command = Command::request(request::GET_KV_CONFIG).with_ext(&header);
         match self.client.ask_nameservers(command).await {
-            Ok(answer) => Ok(answer.ext("value").map(parse)),
+            Ok(answer) => Ok(GetKvConfigResponse::of(&answer).value.as_deref().map(parse)),
             Err(error) if error.code() == Some(response::QUERY_NOT_FOUND) => Ok(None),
             Err(error) => Err(error),
         }

@@ -7,11 +7,10 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::route::{NAMESERVER_ID, PINNED_SETTINGS, SETTINGS_IN_EFFECT, SHARES_SETTINGS};
-use crate::proto::body::{ConsumeStatsList, KV_DIGESTS, KvTable, ProducerTableInfo};
+use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo};
 use crate::proto::remoting::requests::{
-    AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, MASTER_ONLY, PutKvConfig,
-    QueryConsumeQueue, WipeWritePermOfBroker,
+    AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, KvDigests, MasterOnly,
+    NameServerConfigResponse, PutKvConfig, QueryConsumeQueue, SettingsState, WipeWritePermOfBroker,
 };
 use crate::proto::remoting::{Command, request, response};
 
@@ -74,18 +73,18 @@ impl Admin {
     /// Fetches a server's settings. `code` is GET_BROKER_CONFIG or GET_NAMESRV_CONFIG.
     pub(crate) async fn shown_settings(&self, address: &str, code: i32) -> Result<ShownSettings, Error> {
         let answer = self.ask(address, Command::request(code)).await?;
-        let in_effect = answer.ext(SETTINGS_IN_EFFECT).unwrap_or_default().to_owned();
+        let state = SettingsState::of(&answer);
         Ok(ShownSettings {
             saved: String::from_utf8_lossy(&answer.body).into_owned(),
-            in_effect,
-            pinned: answer.ext(PINNED_SETTINGS).unwrap_or_default().to_owned(),
-            shares_settings: answer.ext(SHARES_SETTINGS).is_some(),
+            in_effect: state.in_effect.unwrap_or_default().into_owned(),
+            pinned: state.pinned.unwrap_or_default().into_owned(),
+            shares_settings: state.shares_settings,
         })
     }
 
     pub(crate) async fn nameserver_status(&self, address: &str) -> Result<NameServerStatus, Error> {
         let answer = self.ask(address, Command::request(request::GET_NAMESRV_CONFIG)).await?;
-        let id = answer.ext(NAMESERVER_ID).map(str::to_owned);
+        let id = NameServerConfigResponse::of(&answer).id.map(String::from);
         Ok(NameServerStatus { id, warning: answer.remark.filter(|remark| !remark.is_empty()) })
     }
 
@@ -96,7 +95,8 @@ impl Admin {
 
     /// Changes a broker's settings, unless an election has made it a slave. Returns its remark, which may be empty.
     pub(crate) async fn configure_master(&self, address: &str, text: String) -> Result<String, Error> {
-        let command = Command::request(request::UPDATE_BROKER_CONFIG).with(MASTER_ONLY, "true").with_body(text);
+        let command =
+            Command::request(request::UPDATE_BROKER_CONFIG).with_ext(&MasterOnly { is_set: true }).with_body(text);
         Ok(self.change(address, command).await?.remark.unwrap_or_default())
     }
 
@@ -133,9 +133,10 @@ impl Admin {
     /// A checksum of each namespace that has keys. `None` from Apache's NameServers and older releases.
     pub(crate) async fn kv_digests_at(&self, address: &str) -> Result<Option<BTreeMap<String, String>>, Error> {
         let header = GetKvListByNamespace { namespace: "".into() };
-        let command = Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header).with(KV_DIGESTS, "true");
+        let command =
+            Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header).with_ext(&KvDigests { is_set: true });
         match self.ask(address, command).await {
-            Ok(answer) if answer.ext(KV_DIGESTS).is_some() => Ok(Some(read_body::<KvTable>(&answer)?.table)),
+            Ok(answer) if KvDigests::of(&answer).is_set => Ok(Some(read_body::<KvTable>(&answer)?.table)),
             Ok(_) | Err(Error::Refused { .. }) => Ok(None),
             Err(error) => Err(error),
         }

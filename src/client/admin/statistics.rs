@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::route::REPLICA_GROUP_ID;
 use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
-use crate::proto::remoting::requests::ViewBrokerStatsData;
+use crate::proto::remoting::requests::{SettingsState, ViewBrokerStatsData};
 use crate::proto::remoting::{Command, request};
 
 /// The messages that are sent to a topic and consumed from it, summed over its brokers.
@@ -44,7 +43,7 @@ impl Admin {
     /// A broker's settings, and the id of its replica group if the broker reports one.
     pub(crate) async fn settings_and_group_id(&self, address: &str) -> Result<(String, Option<u64>), Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_CONFIG)).await?;
-        let group_id = answer.ext(REPLICA_GROUP_ID).and_then(|id| id.parse().ok());
+        let group_id = SettingsState::of(&answer).replica_group_id;
         Ok((String::from_utf8_lossy(&answer.body).into_owned(), group_id))
     }
 

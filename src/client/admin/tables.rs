@@ -17,7 +17,9 @@ use crate::proto::body::{
     TopicConfig, TopicConfigList, TopicList, TopicRouteData, permission, to_vec,
 };
 use crate::proto::message::system::AUTO_CREATE_TOPIC;
-use crate::proto::remoting::requests::{GetRouteInfoByTopic, QueryConsumeQueue, UpdateAndGetGroupForbidden};
+use crate::proto::remoting::requests::{
+    GetRouteInfoByTopic, PlainSend, QueryConsumeQueue, UpdateAndGetGroupForbidden, UpdateConsumerOffset,
+};
 use crate::proto::remoting::{Command, request, response};
 
 /// The most topics or groups in one request.
@@ -106,10 +108,13 @@ impl Admin {
         (topic, queue): (&str, i32),
         offset: i64,
     ) -> Result<(), Error> {
-        let command =
-            Command::request(request::UPDATE_CONSUMER_OFFSET).with("consumerGroup", group).with("topic", topic);
-        self.send_change(address, command.with("queueId", &queue.to_string()).with("commitOffset", &offset.to_string()))
-            .await
+        let header = UpdateConsumerOffset {
+            consumer_group: group.into(),
+            topic: topic.into(),
+            queue_id: Some(queue),
+            commit_offset: Some(offset),
+        };
+        self.send_change(address, Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)).await
     }
 
     /// Fetches a topic's route from one NameServer, as clients get it. `None` if that NameServer does not know the
@@ -154,19 +159,17 @@ impl Admin {
 
     /// A send to the first queue of `topic`. A broker that lacks the topic creates it from `template`, if it has that.
     pub(super) fn send_request(&self, topic: &str, template: &str, body: Vec<u8>) -> Command {
-        let born = self.client.env.clock.now().0.to_string();
-        let fields = [
-            ("producerGroup", "metaq-tools"),
-            ("topic", topic),
-            ("defaultTopic", template),
-            ("defaultTopicQueueNums", "1"),
-            ("queueId", "0"),
-            ("sysFlag", "0"),
-            ("bornTimestamp", &born),
-            ("flag", "0"),
-        ];
-        let command = Command::request(request::SEND_MESSAGE).with_body(body);
-        fields.into_iter().fold(command, |command, (name, value)| command.with(name, value))
+        let header = PlainSend {
+            producer_group: "metaq-tools".into(),
+            topic: topic.into(),
+            default_topic: template.into(),
+            default_topic_queue_nums: 1,
+            queue_id: 0,
+            sys_flag: 0,
+            born_timestamp: self.client.env.clock.now().0,
+            flag: 0,
+        };
+        Command::request(request::SEND_MESSAGE).with_ext(&header).with_body(body)
     }
 
     /// Stores a message in the first queue of `topic` at the broker of the queue `beside`. `topic` needs no route, and

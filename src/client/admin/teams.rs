@@ -5,9 +5,10 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::proto::body::BrokerData;
 use crate::proto::body::changes::{ChangeList, ChangeQuery, ReportedChange};
-use crate::proto::body::peers::{OF_ALL, PeerReport, REPORT};
+use crate::proto::body::peers::PeerReport;
 use crate::proto::body::reports::Rows;
 use crate::proto::body::usage::UserUsage;
+use crate::proto::remoting::requests::{ProbePeers, ProbeScope};
 use crate::proto::remoting::{Command, own_request};
 
 impl Admin {
@@ -28,7 +29,8 @@ impl Admin {
     }
 
     pub(crate) async fn probe_peers(&self, address: &str) -> Result<PeerReport, Error> {
-        let answer = self.ask(address, Command::request(own_request::PROBE_PEERS).with(REPORT, OF_ALL)).await?;
+        let header = ProbePeers { scope: Some(ProbeScope::All), member: None };
+        let answer = self.ask(address, Command::request(own_request::PROBE_PEERS).with_ext(&header)).await?;
         PeerReport::read(&answer.body)
             .map_err(|error| Error::Malformed { address: address.to_owned(), what: error.to_string() })
     }

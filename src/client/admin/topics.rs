@@ -12,7 +12,7 @@ use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
     BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicList, TopicStatsTable, permission,
 };
-use crate::proto::pages::Pages;
+use crate::proto::pages::{Pages, next_key};
 use crate::proto::remoting::requests::{
     DeleteTopicInBroker, DeleteTopicInNamesrv, GetTopicStatsInfo, UpdateAndCreateTopic,
 };
@@ -101,7 +101,7 @@ impl Admin {
         let pages = Pages::<TopicConfigSerializeWrapper>::new(request::GET_ALL_TOPIC_CONFIG, bytes);
         let answer = self.ask(address, pages.first()).await?;
         let topics = read_body::<TopicConfigSerializeWrapper>(&answer)?.topic_config_table;
-        Ok((topics, answer.ext("nextKey").map(str::to_owned)))
+        Ok((topics, next_key(&answer)))
     }
 
     /// A broker's system topics, including those whose names come from its settings.

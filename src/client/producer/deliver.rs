@@ -19,7 +19,7 @@ use crate::client::timing::Deadline;
 use crate::env::{Canary, Retry};
 use crate::net::Request;
 use crate::proto::message::RecallHandle;
-use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse};
+use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse, StoredAs};
 use crate::proto::remoting::{Command, Text, request, response};
 
 /// The region in traces if the broker's response names none.
@@ -212,7 +212,7 @@ impl Inner {
         if answer.code != response::SUCCESS {
             return Err(refusal(&address, answer));
         }
-        Ok(answer.ext("msgId").unwrap_or_default().to_owned())
+        Ok(StoredAs::of(&answer).msg_id.unwrap_or_default().into_owned())
     }
 
     /// Builds the send request for a packet, without the body.

@@ -15,7 +15,7 @@ use crate::client::timing::Deadline;
 use crate::client::{ConsumeFrom, Error};
 use crate::env::spawn;
 use crate::proto::body::permission;
-use crate::proto::remoting::requests::{ORDER_BY_GROUP, PopMessage, PopQueue};
+use crate::proto::remoting::requests::{NotificationOptions, NotificationResponse, OrderByGroup, PopMessage, PopQueue};
 use crate::proto::remoting::{Command, request, response};
 
 /// The longest long-polling timeout of a request.
@@ -164,7 +164,7 @@ impl Core {
             attempt_id: attempt_id.map(Into::into),
         };
         let address = self.client.master(&source.broker)?;
-        let command = Command::request(request::POP_MESSAGE).with_ext(&header).with(ORDER_BY_GROUP, "true");
+        let command = Command::request(request::POP_MESSAGE).with_ext(&header).with_ext(&OrderByGroup { is_set: true });
         let answer = self.client.connections.call(&address, command, hold + STORE_LIMIT).await?;
         let messages = match answer.code {
             response::SUCCESS => Leased::all_in(&self.group, source, &answer)?,
@@ -216,9 +216,9 @@ impl Core {
         let address = self.client.master(&source.broker)?;
         let answer =
             self.client.ask(&address, self.queue_request(request::NOTIFICATION, source), HOLD + STORE_LIMIT).await?;
-        match answer.ext("pollingFull") {
-            Some("true") => Err(Error::Busy { address }),
-            _ => Ok(answer.ext("hasMsg") == Some("true")),
+        match NotificationResponse::of(&answer) {
+            NotificationResponse { is_polling_full: Some(true), .. } => Err(Error::Busy { address }),
+            NotificationResponse { has_messages, .. } => Ok(has_messages == Some(true)),
         }
     }
 
@@ -243,7 +243,7 @@ impl Core {
             order: self.settings.is_fifo,
             attempt_id: None,
         };
-        let born_time = self.client.env.clock.now().0.to_string();
-        Command::request(code).with_ext(&header).with("bornTime", &born_time).with(ORDER_BY_GROUP, "true")
+        let options = NotificationOptions { born_time: Some(self.client.env.clock.now().0), ..Default::default() };
+        Command::request(code).with_ext(&header).with_ext(&options).with_ext(&OrderByGroup { is_set: true })
     }
 }

@@ -19,7 +19,7 @@ use crate::proto::grpc::{
 };
 use crate::proto::message::receipt::Receipt;
 use crate::proto::remoting::requests::{
-    AckMessage, ChangeInvisibleTimeResponse, ConsumerSendMsgBack, DEAD_LETTER, LITE_TOPIC, STALE_HANDLE, SUSPEND,
+    AckMessage, AckOutcome, ChangeInvisibleTimeResponse, ChangeOptions, ConsumerSendMsgBack, LiteTopicName,
 };
 use crate::proto::remoting::{Command, request};
 
@@ -57,13 +57,13 @@ impl<'a> Consuming<'a> {
             invisible_time: hidden_ms,
         };
         let code = if hidden_ms.is_some() { request::CHANGE_MESSAGE_INVISIBLETIME } else { request::ACK_MESSAGE };
-        let command = Command::request(code).with_ext(&header);
-        receipt.lite_topic.iter().fold(command, |command, name| command.with(LITE_TOPIC, name))
+        let lite_topic = LiteTopicName { name: receipt.lite_topic.as_deref().map(Into::into) };
+        Command::request(code).with_ext(&header).with_ext(&lite_topic)
     }
 
     async fn ack_there(self, by: &Forwarder, master: &Master, receipt: &Receipt) -> Result<(), Status> {
         let response = by.ask(master, self.command(receipt, None), WRITE_LIMIT_MS).await?;
-        response.ext(STALE_HANDLE).map_or(Ok(()), |_| Err(stale_handle()))
+        if AckOutcome::of(&response).is_stale { Err(stale_handle()) } else { Ok(()) }
     }
 }
 
@@ -187,7 +187,8 @@ async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> R
         }
         Place::There(master) => {
             let command = of.command(&call.client.renewals.end(of, &old), Some(hidden_ms));
-            let command = if hiding == Hiding::Suspend { command.with(SUSPEND, "true") } else { command };
+            let command =
+                command.with_ext(&ChangeOptions { suspends: hiding == Hiding::Suspend, ..Default::default() });
             new_receipt(&old, &call.forwarder().ask(&master, command, WRITE_LIMIT_MS).await?)?
         }
     };
@@ -211,12 +212,13 @@ pub(super) async fn give_up(
         Place::There(master) => {
             let by = call.forwarder();
             let receipt = call.client.renewals.end(of, &receipt);
-            let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with(DEAD_LETTER, "true");
+            let options = ChangeOptions { gives_up: true, ..ChangeOptions::default() };
+            let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with_ext(&options);
             let response = by.ask(&master, command, WRITE_LIMIT_MS).await?;
-            if response.ext(DEAD_LETTER).is_some() {
+            if AckOutcome::of(&response).is_dead_letter {
                 return Ok(StatusResponse { status: Some(Status::ok()) });
             }
-            // Apache's broker and earlier releases ignore `DEAD_LETTER` and only change the invisible time. That keeps
+            // Apache's broker and earlier releases ignore `gives_up` and only change the invisible time. That keeps
             // the handle valid for a send-back and an ack.
             let receipt = new_receipt(&receipt, &response)?;
             let header = ConsumerSendMsgBack {

@@ -42,6 +42,7 @@ use crate::proto::body::HeartbeatData;
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::{RecoverOrphanedTransaction, Status, TelemetryCommand, code, frame, outbound};
 use crate::proto::message::{BodyCrc, Parsed, parse};
+use crate::proto::remoting::requests::LeaseHolder;
 use crate::proto::remoting::{Command, Language, Response};
 
 /// Maximum number of clients on one connection.
@@ -376,6 +377,11 @@ impl Client {
         let message = Some(outbound::message(&record.topic(), &record, body_bytes_max, self.language));
         let recover = RecoverOrphanedTransaction { message, transaction_id: handle.to_string() };
         self.push(&TelemetryCommand { recover_orphaned_transaction: Some(recover), ..TelemetryCommand::default() })
+    }
+
+    /// The header field that names this client as the holder of leases at another broker.
+    pub(super) fn lease_holder(&self) -> LeaseHolder<'_> {
+        LeaseHolder { client_id: Some((*self.name).into()) }
     }
 
     /// Queues a command on the client's Telemetry stream. Fails if there is none, or the client does not read it.

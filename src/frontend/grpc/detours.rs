@@ -16,7 +16,8 @@ use crate::actors::broker::members::ask;
 use crate::actors::broker::reach::reaches;
 use crate::env::{Canary, Env, Millis, spawn};
 use crate::frontend::Backend;
-use crate::proto::body::peers::{OF_MASTER, PeerReport, REPORT};
+use crate::proto::body::peers::PeerReport;
+use crate::proto::remoting::requests::{ProbePeers, ProbeScope};
 use crate::proto::remoting::{Command, own_request};
 
 /// The pause between two reachability tests of one master.
@@ -116,7 +117,8 @@ async fn first_that_relays(env: &Env, slaves: Vec<String>, master: &Master) -> O
 }
 
 async fn if_it_relays(env: &Env, slave: String, master: &Master) -> Option<String> {
-    let question = Command::request(own_request::PROBE_PEERS).with(REPORT, OF_MASTER);
+    let header = ProbePeers { scope: Some(ProbeScope::Master), member: None };
+    let question = Command::request(own_request::PROBE_PEERS).with_ext(&header);
     let (response, is_reached) = join(ask(env, &slave, question, SLAVE_LIMIT), reaches(env, &slave)).await;
     let report = PeerReport::read(&response?.body).ok()?;
     (is_reached && report.relays_to? == master.address).then_some(slave)

@@ -19,7 +19,7 @@ use crate::access::{Actions, Need};
 use crate::env::{Millis, spawn};
 use crate::net::Charge;
 use crate::proto::grpc::Status;
-use crate::proto::remoting::requests::{QueryConsumerOffset, SUBSCRIBED_AT, SUBSCRIBED_MS_AGO};
+use crate::proto::remoting::requests::{QueryConsumerOffset, Subscribed};
 use crate::proto::remoting::{Command, request, response};
 
 /// How long a consumer's start waits for the masters. SDKs give a call 3 s.
@@ -157,10 +157,9 @@ async fn begin_at(
         queue_id: 0,
         set_zero_if_not_found: false,
     };
-    let command =
-        Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header).with(SUBSCRIBED_AT, &at.0.to_string());
     let link = by.client.link(master).await?;
-    let command = command.with(SUBSCRIBED_MS_AGO, &backend.node.wall().since(at).to_string());
+    let subscribed = Subscribed { at: Some(at.0.to_string().into()), ms_ago: Some(backend.node.wall().since(at)) };
+    let command = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header).with_ext(&subscribed);
     match link.call(by, command, WRITE_LIMIT_MS).await? {
         // Apache's brokers and earlier releases ignore the field.
         answer if answer.code == response::QUERY_NOT_FOUND => Ok(()),

@@ -21,7 +21,7 @@ use crate::proto::filter::SubscriptionData;
 use crate::proto::grpc::kinds::client_type;
 use crate::proto::grpc::{HeartbeatRequest, NotifyClientTerminationRequest, Resource, Status, StatusResponse, code};
 use crate::proto::message::names;
-use crate::proto::remoting::requests::{IS_GRPC, LEASE_HOLDER, UnregisterClient};
+use crate::proto::remoting::requests::{OfGrpcClient, UnregisterClient};
 use crate::proto::remoting::{Command, request, version};
 
 /// Maximum number of topics in one client's settings, of its half messages, and of its renewed leases.
@@ -170,7 +170,7 @@ async fn end_leases(client: &Arc<Client>, group: &str) {
     pop::holder_gone(client.backend.pop_context(), client.holder);
     let data = HeartbeatData { producer_data_set: Vec::new(), ..heartbeat_of(client) };
     let by = client.forwarder();
-    let command = unregistering(client, None).with(LEASE_HOLDER, &client.name);
+    let command = unregistering(client, None).with_ext(&client.lease_holder());
     let masters = other_masters(client, &data, group).await;
     // If this fails, the leases expire by themselves.
     join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS))).await;
@@ -237,7 +237,8 @@ pub(super) async fn pass_heartbeats_on(client: &Arc<Client>) {
             data.heartbeat_fingerprint = 1;
         }
         if !masters.is_empty() {
-            let command = Command::request(request::HEART_BEAT).with(IS_GRPC, "true").with_body(to_vec(&data));
+            let command =
+                Command::request(request::HEART_BEAT).with_ext(&OfGrpcClient { is_set: true }).with_body(to_vec(&data));
             // The next heartbeat tries again.
             join_all(masters.iter().map(|master| by.ask(master, command.clone(), SHORT_LIMIT_MS))).await;
         }

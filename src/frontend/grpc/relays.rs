@@ -15,6 +15,7 @@ use crate::proto::body::client::{ConsumeMessageDirectlyResult, ConsumeResult};
 use crate::proto::body::{ConsumeType, to_vec};
 use crate::proto::grpc::{Nonce, TelemetryCommand, VerifyMessage, code, outbound};
 use crate::proto::message::{BodyCrc, Parsed, parse};
+use crate::proto::remoting::requests::RelayedToConsumer;
 use crate::proto::remoting::{Command, Response, request, response};
 
 /// How long a client may take to reply.
@@ -39,11 +40,10 @@ impl Questions {
 
 /// Handles an admin request for a gRPC consumer, and returns the response that a remoting client would give.
 pub(super) async fn answer(client: Arc<Client>, command: Command) -> Response {
-    let group = command.ext("consumerGroup").unwrap_or_default();
+    let header = RelayedToConsumer::of(&command);
+    let group = header.consumer_group.as_deref().unwrap_or_default();
     let answered = match command.code {
-        request::GET_CONSUMER_RUNNING_INFO => {
-            running_info(&client, group, command.ext("jstackEnable") == Some("true")).await
-        }
+        request::GET_CONSUMER_RUNNING_INFO => running_info(&client, group, header.jstack_enable).await,
         request::CONSUME_MESSAGE_DIRECTLY => consume_directly(&client, group, &command.body).await,
         code => Ok(Response::not_supported(code)),
     };

@@ -20,7 +20,7 @@ use crate::env::Millis;
 use crate::net::Charge;
 use crate::proto::grpc::code;
 use crate::proto::message::receipt::{Origin, Receipt, epoch_of};
-use crate::proto::remoting::requests::{ATTEMPT_ID, LEASE_HOLDER};
+use crate::proto::remoting::requests::ChangeOptions;
 
 const SCAN_INTERVAL: Duration = Duration::from_secs(2);
 /// The delay of the first renewal, before which most messages are acknowledged. From then on, the lease outlives this
@@ -158,8 +158,9 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     if client.link(&master).await.is_err() || !is_held(&held.lock()) {
         return;
     }
-    let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with(LEASE_HOLDER, &client.name);
-    let command = attempt_id.iter().fold(command, |command, id| command.with(ATTEMPT_ID, id));
+    let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with_ext(&client.lease_holder());
+    let options = ChangeOptions { attempt_id: attempt_id.as_deref().map(Into::into), ..ChangeOptions::default() };
+    let command = command.with_ext(&options);
     let renewed =
         client.forwarder().ask(&master, command, WRITE_LIMIT_MS).await.and_then(|it| new_receipt(&receipt, &it));
     let mut all = held.lock();
@@ -181,7 +182,7 @@ pub(super) async fn release_all(client: &Arc<Client>, hidden_ms: i64) {
     let release = |((group, topic, ..), held): (Key, Held)| async move {
         let command = Consuming { group: &group, topic: &topic }.command(&held.receipt, Some(hidden_ms));
         // If this fails, the lease expires by itself.
-        let _ = client.forwarder().ask(&held.master, command.with(LEASE_HOLDER, &client.name), WRITE_LIMIT_MS).await;
+        let _ = client.forwarder().ask(&held.master, command.with_ext(&client.lease_holder()), WRITE_LIMIT_MS).await;
     };
     futures::stream::iter(all).for_each_concurrent(AT_ONCE, release).await;
 }

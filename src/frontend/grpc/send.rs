@@ -34,7 +34,7 @@ use crate::proto::grpc::inbound::{self, Checked, Limits};
 use crate::proto::grpc::kinds::message_type;
 use crate::proto::grpc::{Resource, SendMessageRequest, SendMessageResponse, SendResultEntry, Status, code, frame};
 use crate::proto::message::{ids, properties};
-use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse};
+use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse, StoredAs};
 use crate::proto::remoting::{Command, Text, request, response, version};
 
 /// Maximum number of messages in one request.
@@ -322,7 +322,7 @@ async fn forward(
     // The forwarded copy is charged like a send to this broker.
     let _permit = call.connection.sending.lock().flow.acquire(message.body.len())?;
     let response = link.call(&call.forwarder(), command, WRITE_LIMIT_MS).await?;
-    if response.ext("msgId").is_none() && response.code != response::SUCCESS {
+    if StoredAs::of(&response).msg_id.is_none() && response.code != response::SUCCESS {
         return Err(status::of_response(response));
     }
     let sent = SendResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;

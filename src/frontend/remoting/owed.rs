@@ -11,7 +11,7 @@ use super::responses::ReplyTo;
 use crate::broker::pull::flag;
 use crate::env::Changes;
 use crate::net::Answer;
-use crate::proto::remoting::requests::PullHeader;
+use crate::proto::remoting::requests::{NotificationResponse, PullHeader, PullResponse};
 use crate::proto::remoting::{Head, RawFrame, Response, request, response};
 
 /// The kind of a long poll. After an empty result its client polls again at once; after an error it would pause.
@@ -52,13 +52,12 @@ impl Owed {
     pub(super) fn stand_in(self, remark: &str) -> Response {
         match self.long_poll {
             None => Response::error(response::SYSTEM_ERROR, remark),
-            Some(LongPoll::Pull { offset }) => Response::error(response::PULL_NOT_FOUND, remark)
-                .with("suggestWhichBrokerId", "0")
-                .with("nextBeginOffset", offset.to_string())
-                .with("minOffset", "0")
-                .with("maxOffset", offset.to_string()),
+            Some(LongPoll::Pull { offset }) => {
+                Response::error(response::PULL_NOT_FOUND, remark).with_ext(&PullResponse::new(0, offset, 0, offset))
+            }
             Some(LongPoll::Pop) => pop::with_empty_result(Response::error(response::POLLING_TIMEOUT, remark)),
-            Some(LongPoll::Notification) => Response::success().with("hasMsg", "false").with("pollingFull", "false"),
+            Some(LongPoll::Notification) => Response::success()
+                .with_ext(&NotificationResponse { has_messages: Some(false), is_polling_full: Some(false) }),
         }
     }
 }

@@ -23,8 +23,8 @@ use crate::net::{Answer, Output};
 use crate::ops::access::Ticket;
 use crate::ops::pull::{Attempt, Lookups, Pull, PullParameters, Pulled};
 use crate::proto::message::names;
-use crate::proto::remoting::requests::PullHeader;
-use crate::proto::remoting::{ExtSink, Head, Language, Response, ResponseFrame, request, response};
+use crate::proto::remoting::requests::{PullHeader, PullRefusal, PullResponse};
+use crate::proto::remoting::{Head, Language, Response, ResponseFrame, request, response};
 
 thread_local! {
     /// The header of the response being written.
@@ -212,18 +212,11 @@ async fn finish(
 /// Begins the frame of a response; its records follow.
 fn begin(out: &mut Vec<u8>, reply: ReplyTo, Pulled { answer, suggested_broker_id }: &Pulled) -> ResponseFrame {
     ResponseFrame::begin(out, reply.serialization, reply.opaque, answer.code, Some(answer.remark), |ext| {
-        ext.put_i64("suggestWhichBrokerId", *suggested_broker_id);
-        ext.put_i64("nextBeginOffset", answer.next);
-        ext.put_i64("minOffset", answer.min);
-        ext.put_i64("maxOffset", answer.max);
+        PullResponse::new(*suggested_broker_id, answer.next, answer.min, answer.max).encode(ext);
     })
 }
 
 /// The response to a refused pull, with `forbiddenType` if it was forbidden.
 fn pull_refusal(error: &BrokerError) -> Response {
-    let response = refusal(error);
-    match error.forbidden_type() {
-        Some(kind) => response.with("forbiddenType", kind.to_string()),
-        None => response,
-    }
+    refusal(error).with_ext(&PullRefusal { forbidden_type: error.forbidden_type() })
 }

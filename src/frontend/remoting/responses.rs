@@ -4,6 +4,7 @@ use crate::broker::BrokerError;
 use crate::broker::send::SendRules;
 use crate::broker::send_back::Keeps;
 use crate::net::Answer;
+use crate::proto::remoting::requests::SendRefusal;
 use crate::proto::remoting::{Head, RawFrame, Response, Serialization, encode_response, request};
 
 /// What is needed to address the response to a request.
@@ -51,9 +52,7 @@ pub fn refusal(error: &BrokerError) -> Response {
 
 /// The response to a refused send. Clients read the region and the trace switch from it too.
 pub fn send_refusal(rules: &SendRules, error: &BrokerError) -> Response {
-    refusal(error)
-        .with("MSG_REGION", rules.region.clone())
-        .with("TRACE_ON", if rules.trace_on { "true" } else { "false" })
+    refusal(error).with_ext(&SendRefusal { region: rules.region.as_str().into(), trace_on: Some(rules.trace_on) })
 }
 
 #[cfg(test)]

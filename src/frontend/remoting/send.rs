@@ -19,9 +19,8 @@ use crate::frontend::forwarding::client_address;
 use crate::net::{Answer, Output};
 use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken, note_refused_one_way};
 use crate::proto::message::ids;
-use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
-use crate::proto::remoting::requests::SendHeader;
-use crate::proto::remoting::{ExtSink, Head, RawFrame, Response, ResponseFrame, request, response};
+use crate::proto::remoting::requests::{CallerAddress, SendHeader, SendResponse};
+use crate::proto::remoting::{Head, RawFrame, Response, ResponseFrame, request, response};
 
 thread_local! {
     /// The properties of the current send, with their JSON escapes decoded.
@@ -56,7 +55,7 @@ pub(super) fn take(
         Err(error) => return refuse(&backend.node, head, frame, &Response::from(error), output),
     };
     let BrokerConnection { topics, queues, flow, sends, peer, handle, .. } = connection;
-    let client = client_address(*peer, caller, head.ext.str(CALLER_ADDRESS).as_deref());
+    let client = client_address(*peer, caller, CallerAddress::of(&head.ext).address.as_deref());
     let taken = UNESCAPED.with_borrow_mut(|unescaped| {
         let message =
             message(&header, header.properties.str_in(unescaped), frame.body, head.version, (handle.id(), client));
@@ -181,18 +180,16 @@ fn write(
         Durability::SyncFailed => response::SYSTEM_ERROR,
     };
     let message_ids = ids::offset_message_ids(scratch, node.advertised, sent.positions());
-    let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| {
-        ext.put_plain("msgId", message_ids);
-        ext.put_i64("queueId", sent.queue_id);
-        ext.put_i64("queueOffset", sent.queue_offset.0 as i64);
-        if !sent.unique_key.is_empty() {
-            ext.put_str("transactionId", sent.unique_key);
-        }
-        if let Some(handle) = &sent.recall_handle {
-            ext.put_str("recallHandle", handle);
-        }
-        ext.put_str("MSG_REGION", &settings.send.region);
-        ext.put_bool("TRACE_ON", settings.send.trace_on);
-    });
+    let header = SendResponse {
+        msg_id: message_ids.into(),
+        queue_id: sent.queue_id as i32,
+        queue_offset: sent.queue_offset.0 as i64,
+        transaction_id: (!sent.unique_key.is_empty()).then_some(sent.unique_key.into()),
+        recall_handle: sent.recall_handle.as_deref().map(Into::into),
+        region: Some(settings.send.region.as_str().into()),
+        trace_on: Some(settings.send.trace_on),
+        batch_uniq_id: None,
+    };
+    let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| header.encode(ext));
     frame.finish(out);
 }

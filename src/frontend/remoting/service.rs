@@ -35,9 +35,8 @@ use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::{Sends, note_refused_one_way};
 use crate::proto::message::names;
-use crate::proto::remoting::on_behalf::OF_CONSOLE;
-use crate::proto::remoting::requests::{LITE_TOPIC, SendHeader};
-use crate::proto::remoting::{Command, Head, RawFrame, Response, Text, request, response};
+use crate::proto::remoting::requests::{About, ClientNamespace, LiteTopicName, OfConsole, SendHeader};
+use crate::proto::remoting::{Command, Head, RawFrame, Response, request, response};
 
 /// Serves the connections of one broker.
 pub struct BrokerService {
@@ -247,7 +246,7 @@ impl BrokerService {
         head: &Head<'_>,
     ) -> Result<Arc<Meter>, BrokerError> {
         let node = &self.backend.node;
-        let client = if head.ext.str(OF_CONSOLE).is_some() { Opener::Console } else { Opener::Client };
+        let client = if OfConsole::of(&head.ext).is_set { Opener::Console } else { Opener::Client };
         let opener = |is_server| if is_server { Opener::Server } else { client };
         match caller {
             Some(caller) => callers.enter(node, caller, opener(caller.is_member())),
@@ -290,7 +289,7 @@ impl BrokerService {
         if let Some(caller) = caller.filter(|caller| caller.limits().connections.is_some()) {
             // Only a server of the cluster can vouch for another address.
             let is_link = connection.takes_probes || caller.peer != connection.peer;
-            let is_counted = || head.ext.str(OF_CONSOLE).is_none();
+            let is_counted = || !OfConsole::of(&head.ext).is_set;
             if is_link && is_counted() && !connection.probed_for.iter().any(|probed| Arc::ptr_eq(probed, meter)) {
                 connection.probed_for.push(Arc::clone(meter));
                 let clock = Arc::clone(&self.backend.node.env.clock);
@@ -413,8 +412,8 @@ impl BrokerService {
         admitted: Option<Admitted<'_>>,
         output: &mut Output,
     ) -> Result<(), String> {
-        if let Some(namespace) = head.ext.get("ns")
-            && let Err(foreign) = self.backend.check_namespace(&namespace.str())
+        if let Some(namespace) = ClientNamespace::of(&head.ext).name
+            && let Err(foreign) = self.backend.check_namespace(&namespace)
         {
             let refusal = Response::error(response::NO_PERMISSION, foreign.to_string());
             send::refuse(&self.backend.node, head, frame, &refusal, output);
@@ -433,9 +432,7 @@ impl BrokerService {
                 let caller = admitted.as_ref().map(|admitted| &admitted.caller);
                 send::take(&self.backend, connection, head, frame, caller, output);
             }
-            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE
-                if head.ext.get(LITE_TOPIC).is_none_or(Text::is_empty) =>
-            {
+            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE if LiteTopicName::given(&head.ext).is_none() => {
                 pull::take(&self.backend, connection, head, reply, admitted, output);
             }
             _ => {
@@ -444,7 +441,7 @@ impl BrokerService {
                     Err(error) => {
                         if head.code == request::CONSUMER_SEND_MSG_BACK
                             && Keeps::of(head.language) == Keeps::Never
-                            && let Some(group) = head.ext.str("group")
+                            && let Some(group) = About::of(&head.ext).group
                         {
                             self.backend.tables.offsets().expect_drops(&group);
                         }

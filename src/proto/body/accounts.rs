@@ -11,9 +11,7 @@ use super::misses::Miss;
 use super::{ConsumerOffsetSerializeWrapper, DataVersion};
 use crate::env::Millis;
 use crate::proto::pages::Paged;
-
-/// A field of GET_ALL_CONSUMER_OFFSET: requests pages that include the `accountTable`.
-pub(crate) const WITH_ACCOUNTS: &str = "withAccounts";
+use crate::proto::remoting::requests::TableOptions;
 
 /// Accounts by `topic@group`.
 pub(crate) type AccountTable = BTreeMap<String, StoredAccounts>;
@@ -141,7 +139,9 @@ impl ConfigFile for StoredOffsets {
 }
 
 impl Paged for StoredOffsets {
-    const FLAG: Option<&'static str> = Some(WITH_ACCOUNTS);
+    fn options() -> TableOptions {
+        TableOptions { with_accounts: true, ..TableOptions::default() }
+    }
 
     fn append(&mut self, page: Self) {
         self.offsets.append(page.offsets);

@@ -7,12 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::env::Millis;
 
-/// A field of an offset reset: an id shared by all requests of one command.
-pub(crate) const COMMAND: &str = "commandId";
-/// Begins a [`COMMAND`] of the form `line:NAME CLIENT`. All runs of one command line have the same `NAME`.
+/// Begins a `commandId` of the form `line:NAME CLIENT`. All runs of one command line have the same `NAME`.
 pub(crate) const LINE: &str = "line:";
-/// A field of a response: the change was not recorded, or its entry has not reached all replicas.
-pub(crate) const UNRECORDED: &str = "unrecorded";
 /// The key under which the change of a group names a message that was skipped.
 pub(crate) const SKIPPED: &str = "skipped";
 

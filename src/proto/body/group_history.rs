@@ -8,9 +8,7 @@ use super::config_files::ConfigFile;
 use super::{DataVersion, SubscriptionGroupConfig, SubscriptionGroupWrapper};
 use crate::env::Millis;
 use crate::proto::pages::Paged;
-
-/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: requests pages that include the `historyTable`.
-pub(crate) const WITH_HISTORY: &str = "withHistory";
+use crate::proto::remoting::requests::TableOptions;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -182,7 +180,9 @@ impl ConfigFile for StoredGroups {
 }
 
 impl Paged for StoredGroups {
-    const FLAG: Option<&'static str> = Some(WITH_HISTORY);
+    fn options() -> TableOptions {
+        TableOptions { with_history: true, ..TableOptions::default() }
+    }
 
     fn append(&mut self, page: Self) {
         self.forbidden_table.extend(page.forbidden_table);

@@ -61,7 +61,6 @@ pub use register::RegisterBrokerBody;
 #[cfg(feature = "internals")]
 pub use register::RegisterBrokerError;
 pub use route::{BrokerData, BrokerMemberGroup, ClusterInfo, QueueData, TopicRouteData};
-pub(crate) use small::KV_DIGESTS;
 pub use small::{GroupList, KvTable, TopicList};
 pub use stats::{
     BrokerStatsData, ConsumeStats, ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody, TopicOffset,

@@ -1,22 +1,8 @@
-//! The fields of PROBE_PEERS, and the body of its response.
+//! The body of the response to PROBE_PEERS.
 
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-
-/// The request's field that selects a [`PeerReport`]. Without it, and up to 0.5.0, the response is the list of
-/// refusals.
-pub(crate) const REPORT: &str = "report";
-/// A value of [`REPORT`]: the broker probes all servers.
-#[cfg(feature = "operations")]
-pub(crate) const OF_ALL: &str = "all";
-/// A value of [`REPORT`]: the broker probes only its master.
-pub(crate) const OF_MASTER: &str = "master";
-/// A value of [`REPORT`]: the broker probes only the member of its replica group whose address is in [`MEMBER`]. Release
-/// 0.7.0 probes all servers instead.
-pub(crate) const OF_MEMBER: &str = "member";
-/// The request's field for [`OF_MEMBER`].
-pub(crate) const MEMBER: &str = "memberAddr";
 
 /// The bytes that a test of a link moves each way. They fill more than one packet.
 pub(crate) const TEST_BYTES: usize = 4 << 10;

@@ -19,44 +19,6 @@ pub struct TopicRouteData {
     pub queue_datas: Vec<QueueData>,
 }
 
-/// Ext field of the response to GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: a JSON object with the epoch of each
-/// broker name that has automatic failover.
-pub(crate) const FAILOVER_EPOCHS: &str = "failoverEpochs";
-
-/// Ext field of GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: `true` requests the brokers' own addresses, also
-/// where a group has a service address.
-pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
-
-/// Ext field of the responses to GET_ROUTEINFO_BY_TOPIC (105) and GET_BROKER_CLUSTER_INFO (106), unknown to RocketMQ:
-/// another NameServer may have newer data.
-pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
-
-/// Ext field of GET_ROUTEINFO_BY_TOPIC (105), unknown to RocketMQ: a client's IP address. In place of the route, the
-/// response has [`CLIENT_SIDE`].
-pub(crate) const SIDE_OF: &str = "sideOf";
-/// The port at which the client named by [`SIDE_OF`] has requested the topic's route. Absent if the NameServer does not
-/// know.
-pub(crate) const CLIENT_SIDE: &str = "clientSide";
-
-/// Ext field of a controller's responses, unknown to RocketMQ: the request arrived at the outside port, so the
-/// addresses that it names are out of the caller's reach.
-pub(crate) const ASKED_OUTSIDE: &str = "askedOutside";
-
-/// Ext field of the response to GET_NAMESRV_CONFIG (319), unknown to RocketMQ: an id that one running NameServer gives
-/// at all its addresses.
-pub(crate) const NAMESERVER_ID: &str = "nameServerId";
-/// A field of the responses to GET_NAMESRV_CONFIG and GET_BROKER_CONFIG: the values in effect of the keys whose saved value
-/// waits for a restart, `key=value` a line.
-pub(crate) const SETTINGS_IN_EFFECT: &str = "inEffect";
-/// A field of the same responses: the keys whose change would be undone, `key=source` a line.
-pub(crate) const PINNED_SETTINGS: &str = "pinned";
-/// A field of the response to GET_BROKER_CONFIG, from a member of a replica group with failover: it copies all shared
-/// settings. An older release copies only the promised ones.
-pub(crate) const SHARES_SETTINGS: &str = "sharesSettings";
-
-/// A field of the response to GET_BROKER_CONFIG, from a member with a service address: its replica group's id.
-pub(crate) const REPLICA_GROUP_ID: &str = "replicaGroupId";
-
 /// The suffix of the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

@@ -16,10 +16,6 @@ pub struct TopicList {
     pub topic_list: BTreeSet<String>,
 }
 
-/// Ext field of GET_KVLIST_BY_NAMESPACE (219) and of its response, unknown to RocketMQ: the table has a checksum of
-/// each namespace instead.
-pub(crate) const KV_DIGESTS: &str = "kvDigests";
-
 /// A table of strings: the response to GET_BROKER_RUNTIME_INFO (28), REGISTER_BROKER (103) and GET_KVLIST_BY_NAMESPACE
 /// (219).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

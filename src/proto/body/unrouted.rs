@@ -2,12 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// An optional field of GET_UNROUTED_BROKERS: the topic that [`WITHOUT_TOPIC`] refers to.
-pub(crate) const ASKED_TOPIC: &str = "topic";
-/// A field of the response to GET_UNROUTED_BROKERS, as a JSON array: the broker names that lacked the topic in
-/// [`ASKED_TOPIC`] when they left the routes.
-pub(crate) const WITHOUT_TOPIC: &str = "withoutTopic";
-
 /// A broker process that is in no route.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

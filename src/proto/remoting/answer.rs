@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 
 use super::codes::response;
-use super::ext::{FieldError, ToExt};
+use super::ext::{ExtSource, FieldError, ToExt};
 use super::ext_list::ExtList;
 use super::frame::Serialization;
 use super::head::FLAG_RESPONSE;
 use super::language::Language;
+use super::text::Text;
 use super::version;
 use super::writer::{ExtWriter, MAX_BINARY_NAME_LEN, Members, close_frame, open_frame};
 
@@ -47,7 +48,8 @@ impl Response {
         self
     }
 
-    /// Adds one ext field.
+    /// Adds one ext field by its name. For tests; the product uses [`Response::with_ext`].
+    #[cfg(any(test, feature = "internals"))]
     pub fn with(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.ext.push((name.into(), value.into()));
         self
@@ -65,6 +67,12 @@ impl Response {
     pub fn with_body(mut self, body: impl Into<Vec<u8>>) -> Self {
         self.body = body.into();
         self
+    }
+}
+
+impl<'a> ExtSource<'a> for &'a Response {
+    fn text(&self, name: &str) -> Option<Text<'a>> {
+        self.ext.iter().find(|(own, _)| own == name).map(|(_, value)| Text::plain(value))
     }
 }
 

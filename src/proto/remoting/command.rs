@@ -1,10 +1,11 @@
 //! An owned request or response, like RocketMQ's `RemotingCommand`. Clients, tools and a broker's own requests use it.
 
-use super::ext::{ExtFields, ToExt};
+use super::ext::{ExtFields, ExtSink, ExtSource, ToExt};
 use super::ext_list::ExtList;
 use super::frame::{MAX_FRAME_LEN, RawFrame, Serialization};
 use super::head::{FLAG_ONEWAY, FLAG_RESPONSE, Head, HeadError};
 use super::language::Language;
+use super::text::Text;
 use super::version;
 use super::writer::{MAX_BINARY_NAME_LEN, Members, close_frame, open_frame};
 
@@ -55,7 +56,13 @@ impl Command {
         self
     }
 
-    /// Adds one ext field.
+    /// Adds the fields of `ext`, and removes earlier ones of the same names.
+    pub(crate) fn set_ext(&mut self, ext: &impl ToExt) {
+        ext.encode(&mut Replacing(&mut self.ext));
+    }
+
+    /// Adds one ext field by its name. For tests; the product uses [`Command::with_ext`].
+    #[cfg(any(test, feature = "internals"))]
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.ext.push(name, value);
         self
@@ -83,7 +90,8 @@ impl Command {
         self.flag & FLAG_ONEWAY != 0
     }
 
-    /// The text of a field.
+    /// The text of a field, by its name. For tests; the product uses the types of [`requests`](super::requests).
+    #[cfg(any(test, feature = "internals"))]
     pub fn ext(&self, name: &str) -> Option<&str> {
         self.ext.get(name)
     }
@@ -154,6 +162,21 @@ impl Command {
         });
         out.extend_from_slice(body);
         close_frame(out, start).map_err(EncodeError::FrameTooLong)
+    }
+}
+
+impl<'a> ExtSource<'a> for &'a Command {
+    fn text(&self, name: &str) -> Option<Text<'a>> {
+        self.ext.get(name).map(Text::plain)
+    }
+}
+
+/// Writes each field in place of an earlier one of its name.
+struct Replacing<'a>(&'a mut ExtList);
+
+impl ExtSink for Replacing<'_> {
+    fn put_str(&mut self, name: &'static str, value: &str) {
+        self.0.set(name, value);
     }
 }
 

@@ -101,21 +101,6 @@ impl<'a> ExtFields<'a> {
     pub fn str(&self, name: &str) -> Option<Cow<'a, str>> {
         self.get(name).map(Text::str)
     }
-
-    /// The number `name`; `None` if absent, null or empty.
-    pub fn i32(&self, name: &'static str) -> Result<Option<i32>, FieldError> {
-        integer(name, self.get(name), "a 32-bit integer")
-    }
-
-    /// The number `name`; `None` if absent, null or empty.
-    pub fn i64(&self, name: &'static str) -> Result<Option<i64>, FieldError> {
-        integer(name, self.get(name), "a 64-bit integer")
-    }
-
-    /// The field `name` as a boolean. As in Java, anything but `true` is false. `None` if absent or null.
-    pub fn bool(&self, name: &str) -> Option<bool> {
-        self.get(name).map(boolean)
-    }
 }
 
 impl<'s, 'a> IntoIterator for &'s ExtFields<'a> {
@@ -124,6 +109,20 @@ impl<'s, 'a> IntoIterator for &'s ExtFields<'a> {
 
     fn into_iter(self) -> Self::IntoIter {
         self.iter()
+    }
+}
+
+/// Where the lenient types of [`requests`](super::requests) read from: a parsed header, a [`Command`](super::Command), a
+/// [`Response`](super::Response).
+pub trait ExtSource<'a> {
+    /// The value of the field `name`; `None` if absent or null.
+    fn text(&self, name: &str) -> Option<Text<'a>>;
+}
+
+impl<'a> ExtSource<'a> for &ExtFields<'a> {
+    #[inline]
+    fn text(&self, name: &str) -> Option<Text<'a>> {
+        self.get(name)
     }
 }
 
@@ -223,10 +222,14 @@ mod tests {
         fields
     }
 
+    fn int(ext: &ExtFields<'_>, name: &'static str) -> Result<Option<i32>, FieldError> {
+        integer(name, ext.get(name), "a 32-bit integer")
+    }
+
     #[test]
     fn the_last_of_a_name_counts_even_if_null() {
         let ext = fields(&[("a", Some("1")), ("b", Some("2")), ("a", Some("3")), ("b", None)]);
-        assert_eq!(ext.i32("a"), Ok(Some(3)));
+        assert_eq!(int(&ext, "a"), Ok(Some(3)));
         assert_eq!(ext.str("b"), None);
         assert_eq!(ext.iter().count(), 4);
     }
@@ -241,15 +244,15 @@ mod tests {
             ("TRUE", Some("True")),
             ("one", Some("1")),
         ]);
-        assert_eq!(ext.i32("plus"), Ok(Some(7)));
-        assert_eq!(ext.i64("big"), Ok(Some(2_147_483_648)));
-        assert_eq!(ext.i32("big").unwrap_err().to_string(), "the field `big` is not a 32-bit integer: `2147483648`");
-        assert_eq!(ext.i32("empty"), Ok(None));
+        assert_eq!(int(&ext, "plus"), Ok(Some(7)));
+        assert_eq!(integer::<i64>("big", ext.get("big"), "a 64-bit integer"), Ok(Some(2_147_483_648)));
+        assert_eq!(int(&ext, "big").unwrap_err().to_string(), "the field `big` is not a 32-bit integer: `2147483648`");
+        assert_eq!(int(&ext, "empty"), Ok(None));
         assert_eq!(ext.str("empty").as_deref(), Some(""));
-        assert!(ext.i64("word").is_err());
-        assert_eq!(ext.bool("TRUE"), Some(true));
-        assert_eq!(ext.bool("one"), Some(false));
-        assert_eq!(ext.bool("absent"), None);
+        assert!(integer::<i64>("word", ext.get("word"), "a 64-bit integer").is_err());
+        assert_eq!(ext.get("TRUE").map(boolean), Some(true));
+        assert_eq!(ext.get("one").map(boolean), Some(false));
+        assert_eq!(ext.get("absent").map(boolean), None);
     }
 
     #[test]

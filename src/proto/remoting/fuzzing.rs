@@ -66,8 +66,8 @@ fn typed(ext: &ExtFields<'_>) {
         GetBrokerConfigResponse GetTopicStatsInfo GetConsumerConnectionList GetProducerConnectionList GetConsumeStats
         QueryTopicConsumeByWho QueryConsumeTimeSpan QueryCorrectionOffset CloneGroupOffset ViewBrokerStatsData
         GetBrokerConsumeStats QueryConsumeQueue QueryTopicsByConsumer QuerySubscriptionByConsumer
-        PutKvConfig GetKvConfig GetKvConfigResponse DeleteKvConfig GetKvListByNamespace
-        RegisterBroker RegisterBrokerResponse UnregisterBroker GetRouteInfoByTopic BrokerHeartbeat QueryDataVersion
+        PutKvConfig GetKvConfig DeleteKvConfig GetKvListByNamespace
+        RegisterBroker UnregisterBroker GetRouteInfoByTopic BrokerHeartbeat QueryDataVersion
         QueryDataVersionResponse GetBrokerMemberGroup NotifyMinBrokerIdChange WipeWritePermOfBroker
         WipeWritePermOfBrokerResponse AddWritePermOfBroker AddWritePermOfBrokerResponse GetTopicsByCluster
         DeleteTopicInNamesrv RegisterTopicInNamesrv

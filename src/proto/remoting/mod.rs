@@ -28,7 +28,7 @@ pub(crate) use binary::with_lossy_values;
 pub use codes::{own_request, request, response};
 pub use command::Command;
 pub(crate) use ext::beginning;
-pub use ext::{ExtFields, ExtSink, FieldError, MAX_EXT_FIELDS, ToExt};
+pub use ext::{ExtFields, ExtSink, ExtSource, FieldError, MAX_EXT_FIELDS, ToExt};
 pub use frame::{RawFrame, Serialization};
 pub use head::{Head, HeadError};
 pub use language::Language;

@@ -16,7 +16,7 @@ pub(crate) const CALLER_ADDRESS: &str = "callerAddr";
 /// An HMAC of the request's code, that address and the user's name, under a key derived from the inner secret.
 const CALLER_VOUCHER: &str = "callerVoucher";
 /// Marks a request of the console or the HTTP API. Nobody vouches for it, so it may gain a client only little.
-pub(crate) const OF_CONSOLE: &str = "ofConsole";
+pub(super) const OF_CONSOLE: &str = "ofConsole";
 const PURPOSE: &str = "metaq caller address";
 
 impl Command {
@@ -39,7 +39,7 @@ impl Command {
 
     /// Removes the caller's address and voucher. A voucher can be replayed like a signature, so no client may get one.
     pub(crate) fn remove_caller(&mut self) {
-        if self.ext(CALLER_ADDRESS).is_some() {
+        if self.ext.get(CALLER_ADDRESS).is_some() {
             self.ext.retain(|name, _| ![CALLER_ADDRESS, CALLER_VOUCHER, OF_CONSOLE].contains(&name));
         }
     }

@@ -1,9 +1,8 @@
 //! The ext field `reason` of an error response. It tells errors apart that have the same response code.
 
+use super::requests::ErrorReason;
 use super::{Command, Response};
 use crate::proto::error_texts;
-
-const FIELD: &str = "reason";
 
 /// Why a request was refused, where a receiver acts on more than the code. A reason reveals no more than its remark does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,17 +84,14 @@ impl Reason {
 impl Response {
     /// With the field `reason`, if there is one.
     pub(crate) fn with_reason(self, reason: Option<Reason>) -> Response {
-        match reason {
-            Some(reason) => self.with(FIELD, reason.name()),
-            None => self,
-        }
+        self.with_ext(&ErrorReason { name: reason.map(|reason| reason.name().into()) })
     }
 }
 
 impl Command {
     /// The reason of an error response. The remark decides only if no known reason came.
     pub(crate) fn reason(&self) -> Option<Reason> {
-        let sent = self.ext(FIELD).and_then(Reason::named);
+        let sent = ErrorReason::of(self).name.as_deref().and_then(Reason::named);
         sent.or_else(|| error_texts::reason_of_remark(self.code, self.remark.as_deref()?))
     }
 }

@@ -12,9 +12,9 @@ use super::links::{LIMIT, Links};
 use crate::env::Env;
 use crate::nameserver::KvConfig;
 use crate::net::{Remote, RemoteLimits};
-use crate::proto::body::{KV_DIGESTS, KvTable, from_slice};
+use crate::proto::body::{KvTable, from_slice};
 use crate::proto::message::system::OWN_KV_PREFIX;
-use crate::proto::remoting::requests::GetKvListByNamespace;
+use crate::proto::remoting::requests::{GetKvListByNamespace, KvDigests};
 use crate::proto::remoting::{Command, request, response};
 use crate::store::{Trouble, private_file};
 
@@ -54,7 +54,7 @@ pub(super) async fn keep_copying(links: Arc<Links>, file: PathBuf) {
 /// The checksum of each KV namespace. metaq's own namespaces are left out, because they describe the servers and
 /// commands of the primary site.
 async fn digests_at(nameserver: &Remote) -> Result<KvTable> {
-    let mut digests = ask(nameserver, list("").with(KV_DIGESTS, "true")).await?;
+    let mut digests = ask(nameserver, list("").with_ext(&KvDigests { is_set: true })).await?;
     digests.table.retain(|namespace, _| !namespace.starts_with(OWN_KV_PREFIX));
     Ok(digests)
 }

@@ -42,6 +42,7 @@ impl Apache {
         let named = RegisterBrokerResponse {
             ha_server_addr: Some(slaves.local_addr().unwrap().to_string().into()),
             master_addr: Some(address.to_string().into()),
+            ..RegisterBrokerResponse::default()
         };
         service.answers(request::REGISTER_BROKER, Some(Response::success().with_ext(&named)));
         let ours = own_request::WAIT_METADATA_CHANGE;

@@ -247,6 +247,7 @@ async fn a_slave_of_an_apache_master_copies_its_tables() {
     let named = RegisterBrokerResponse {
         ha_server_addr: Some(address.as_str().into()),
         master_addr: Some(address.as_str().into()),
+        ..RegisterBrokerResponse::default()
     };
     for (code, answer) in [
         (request::REGISTER_BROKER, Response::success().with_ext(&named)),

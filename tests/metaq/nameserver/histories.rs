@@ -70,8 +70,8 @@ proptest::proptest! {
             Broker::new("a", 0, "a:1"),
             Broker::new("a", 0, "a:2").in_epoch(1),
             Broker::new("a", 1, "a:2").saying("enableActingMaster", "true"),
-            Broker::new("a", 1, "a:1").with("U", 3).saying(COMPLETE_TOPIC_TABLE, "true"),
-            Broker::new("b", 0, "b:1").without("T").saying(COMPLETE_TOPIC_TABLE, "true"),
+            Broker::new("a", 1, "a:1").with("U", 3).saying("completeTopicTable", "true"),
+            Broker::new("b", 0, "b:1").without("T").saying("completeTopicTable", "true"),
             Broker::new("b", 2, "b:2").only("T"),
         ];
         let mut world = world_with(|settings| settings.support_acting_master = true);

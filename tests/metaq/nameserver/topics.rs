@@ -1,7 +1,6 @@
 //! What registrations and operators change of topics.
 
 use super::*;
-use metaq::nameserver::OUTRANKED_BY;
 
 #[test]
 fn n3_n4_the_current_table_wins_in_every_order() {
@@ -30,7 +29,7 @@ fn n3_n4_the_current_table_wins_in_every_order() {
 
 #[test]
 fn an_older_snapshot_does_not_undo_a_newer_one() {
-    let old = Broker::new("a", 0, "a:1").saying(COMPLETE_TOPIC_TABLE, "true");
+    let old = Broker::new("a", 0, "a:1").saying("completeTopicTable", "true");
     let new = old.clone().with("T", 8).with("U", 2);
     let mut world = world();
     for registration in [&old, &new, &old] {
@@ -52,7 +51,7 @@ fn a_topic_deleted_on_one_broker_leaves_the_route() {
         let mut world = world_with(|settings| settings.delete_topic_with_broker_registration = setting);
         world.register(1, &a);
         world.register(2, &b);
-        let deleted = a.clone().without("T").saying(COMPLETE_TOPIC_TABLE, if ours { "true" } else { "false" });
+        let deleted = a.clone().without("T").saying("completeTopicTable", if ours { "true" } else { "false" });
         world.register(1, &deleted);
         assert_eq!(world.shown("T"), expected, "complete {ours}, setting {setting}");
         assert_eq!(world.shown("a"), "a[0=a:1]:4/6");
@@ -94,7 +93,7 @@ fn n5_of_two_masters_the_later_epoch_wins() {
     let second = Broker::new("a", 0, "a:2").with("T", 8);
     world.register(1, &first);
     let answer = world.register(2, &second.clone().in_epoch(4));
-    assert_eq!(answer, Response::success().with(OUTRANKED_BY, "a:1"), "RocketMQ's loser is not told");
+    assert_eq!(answer, Response::success().with("outrankingBrokerAddr", "a:1"), "RocketMQ's loser is not told");
     assert_eq!(world.shown("T"), "a[0=a:1]:4/6");
     world.close(2);
     assert_eq!(world.shown("T"), "a[0=a:1]:4/6");

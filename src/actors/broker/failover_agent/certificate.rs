@@ -14,8 +14,9 @@ use futures::future::join_all;
 use crate::actors::state::Node;
 use crate::env::{Env, spawn};
 use crate::net::{Remote, RemoteLimits};
-use crate::proto::body::peers::{MEMBER, OF_MEMBER, PeerReport, REPORT};
+use crate::proto::body::peers::PeerReport;
 use crate::proto::controller::Fitness;
+use crate::proto::remoting::requests::{ProbePeers, ProbeScope};
 use crate::proto::remoting::{Command, own_request, response};
 
 const ASK_EVERY: Duration = Duration::from_secs(4);
@@ -79,7 +80,8 @@ async fn keep_asking(env: Env, node: Weak<Node>, is_refused: Weak<AtomicBool>) {
 
 /// Whether `other` accepts the certificate at the address `own`. `None` if that is unknown.
 async fn accepts(other: &Remote, own: &str) -> Option<bool> {
-    let question = Command::request(own_request::PROBE_PEERS).with(REPORT, OF_MEMBER).with(MEMBER, own);
+    let header = ProbePeers { scope: Some(ProbeScope::Member), member: Some(own.into()) };
+    let question = Command::request(own_request::PROBE_PEERS).with_ext(&header);
     let answer = other.call(question, ASK_LIMIT).await.ok().filter(|answer| answer.code == response::SUCCESS)?;
     PeerReport::read(&answer.body).ok()?.accepts_certificate_of(own)
 }

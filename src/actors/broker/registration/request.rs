@@ -11,16 +11,13 @@ use crate::actors::state::{Node, Tables};
 use crate::broker::topics::{Rows, hide_switched_off};
 use crate::config::broker::BrokerConfig;
 use crate::env::{Millis, offload_if_many};
-use crate::nameserver::{
-    COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, GROUP_ID, HAS_FAILOVER, HAS_TOPIC_TABLE, Master, OUTRANKED_BY,
-    OUTSIDE_ADDRESS, REMOVED_TOPICS, SERVICE_ADDRESS,
-};
+use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, NoRequests, Output, OwnedConnection, Service, connect};
 use crate::proto::body::small::KvTable;
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{RegisterBrokerBody, from_slice, to_vec};
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
-use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, UnregisterBroker};
+use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, RegistrationOptions, UnregisterBroker};
 use crate::proto::remoting::{Command, Head, RawFrame, Reason, own_request, request, response};
 
 /// The timeout for connecting to a NameServer.
@@ -151,12 +148,13 @@ async fn register_once(
     if answer.code != response::SUCCESS {
         return Err(Refused { code: answer.code, remark: answer.remark.unwrap_or_default() }.into());
     }
-    let displaced = answer.ext(DISPLACED_ADDRESS).map(str::to_owned);
-    let outranked_by = answer.ext(OUTRANKED_BY).map(str::to_owned);
-    let master = master_of(&answer)?;
+    let header = RegisterBrokerResponse::of(&answer);
+    let master = master_of(&header);
+    let displaced = header.displaced.map(String::from);
+    let outranked_by = header.outranked_by.map(String::from);
     // The body lists the ordered topics. The registration counts even if the body is empty or unreadable.
     let ordered = from_slice(&answer.body).unwrap_or_default();
-    topics.is_confirmed &= answer.ext(HAS_TOPIC_TABLE) == Some("true");
+    topics.is_confirmed &= header.has_topic_table;
     Ok(Accepted {
         connection: connection.clone(),
         address: address.into(),
@@ -170,13 +168,10 @@ async fn register_once(
 }
 
 /// The master that a NameServer names in its response to a slave.
-fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
-    let answer = RegisterBrokerResponse::decode(&answer.ext_fields()?)?;
-    let address = answer.master_addr.filter(|address| !address.is_empty());
-    Ok(address.map(|address| Master {
-        address: address.into_owned(),
-        ha_address: answer.ha_server_addr.unwrap_or_default().into_owned(),
-    }))
+fn master_of(header: &RegisterBrokerResponse<'_>) -> Option<Master> {
+    let address = header.master_addr.as_deref().filter(|address| !address.is_empty())?;
+    let ha_address = header.ha_server_addr.as_deref().unwrap_or_default();
+    Some(Master { address: address.to_owned(), ha_address: ha_address.to_owned() })
 }
 
 impl Topics {
@@ -217,7 +212,16 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, registered }
     let plain = (!config.compressed_register).then(|| body.encode()).filter(|plain| plain.len() < MAX_FRAME_LEN - 4096);
     let compressed = plain.is_none();
     let body = plain.unwrap_or_else(|| body.encode_compressed());
-    let command = Command::request(request::REGISTER_BROKER)
+    let unless_empty = |address: &str| (!address.is_empty()).then(|| address.to_owned().into());
+    let options = RegistrationOptions {
+        is_complete: removed.is_none(),
+        removed_topics: removed.map(|removed| serde_json::Value::from(removed).to_string().into()),
+        has_failover: node.member().is_some(),
+        group_id: node.member().and_then(|member| member.group()).map(|group| group.id),
+        service_address: unless_empty(&settings.config.service_address),
+        outside_address: unless_empty(&settings.config.outside_address),
+    };
+    Command::request(request::REGISTER_BROKER)
         .with_ext(&RegisterBroker {
             broker_name: config.broker_name.as_str().into(),
             broker_addr: address.into(),
@@ -230,20 +234,8 @@ fn registration(node: &Node, address: &str, Topics { rows, removed, registered }
             enable_acting_master: Some(false),
             zone_name: None,
         })
-        .with_body(body);
-    let command = match removed {
-        None => command.with(COMPLETE_TOPIC_TABLE, "true"),
-        Some(removed) => command.with(REMOVED_TOPICS, &serde_json::Value::from(removed).to_string()),
-    };
-    let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
-    let command = match node.member().and_then(|member| member.group()) {
-        Some(group) => command.with(GROUP_ID, &group.id.to_string()),
-        None => command,
-    };
-    [(SERVICE_ADDRESS, &settings.config.service_address), (OUTSIDE_ADDRESS, &settings.config.outside_address)]
-        .into_iter()
-        .filter(|(_, address)| !address.is_empty())
-        .fold(command, |command, (field, address)| command.with(field, address))
+        .with_ext(&options)
+        .with_body(body)
 }
 
 /// Builds the UNREGISTER_BROKER request for this broker's `address` and `broker_id`.

@@ -40,16 +40,13 @@ use crate::ha::leadership::Event;
 use crate::ha::leadership::promotion::{OtherSlave, doubts, participants};
 use crate::proto::PhysicalOffset;
 use crate::proto::controller::Group;
-use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
+use crate::proto::remoting::requests::{LeaveMaster, LeaveMasterResponse, Supersede};
 use crate::proto::remoting::{Command, own_request};
 use crate::store::deduplication::Windows;
 use crate::store::epoch::{Epochs, Lineage};
 
 /// The timeout of LEAVE_MASTER. It allows for a slave that is just connecting to the old master.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);
-
-/// The field of LEAVE_MASTER with the old master's state version, as far as the sender knows it.
-pub(crate) const KNOWN_STATE_VERSION: &str = "stateVersion";
 
 /// The timeout of SUPERSEDE, the request that fences the old master.
 const SUPERSEDE_LIMIT: Duration = Duration::from_secs(1);
@@ -357,8 +354,8 @@ pub(super) fn nodes_needed(node: &Node, replication: &Replication) -> usize {
 /// Sends LEAVE_MASTER to another slave. Returns the epochs and the final end of its log, or `None` if the request
 /// fails.
 async fn leave_master(node: &Node, replication: &Replication, other: &str) -> Option<Lineage> {
-    let known = replication.group.get().state_version.to_string();
-    let command = Command::request(own_request::LEAVE_MASTER).with(KNOWN_STATE_VERSION, &known);
+    let header = LeaveMaster { state_version: Some(replication.group.get().state_version) };
+    let command = Command::request(own_request::LEAVE_MASTER).with_ext(&header);
     let answer = members::ask(&node.env, other, command, LEAVE_LIMIT).await?;
     let end = LeaveMasterResponse::decode(&answer.ext_fields().ok()?).ok()?.end;
     Some(Epochs::decode(&answer.body).unwrap_or_default().up_to(PhysicalOffset(end.try_into().ok()?)))

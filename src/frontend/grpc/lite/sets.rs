@@ -23,7 +23,7 @@ use crate::proto::grpc::{
     OffsetOption, Status, StatusResponse, SyncLiteSubscriptionRequest, TelemetryCommand, UnsubscribeLite, code, inbound,
 };
 use crate::proto::key_queues;
-use crate::proto::remoting::requests::NEW_SET;
+use crate::proto::remoting::requests::LiteSubscriptionResponse;
 use crate::proto::remoting::{Command, Language, request};
 
 /// Approximate memory of one name in a set.
@@ -298,5 +298,6 @@ async fn tell(
     };
     let body = to_vec(&LiteSubscriptionBody { subscription_set: vec![change] });
     let command = Command::request(request::LITE_SUBSCRIPTION_CTL).with_body(body);
-    Ok(call.forwarder().ask(master, command, SHORT_LIMIT_MS).await?.ext(NEW_SET).is_none())
+    let response = call.forwarder().ask(master, command, SHORT_LIMIT_MS).await?;
+    Ok(!LiteSubscriptionResponse::of(&response).is_new_set)
 }

@@ -24,7 +24,7 @@ use crate::proto::grpc::Status;
 use crate::proto::grpc::handles::ReceiptHandle;
 use crate::proto::message::receipt::{Origin, Receipt};
 use crate::proto::message::{BodyCrc, RecordView, lite, properties, record};
-use crate::proto::remoting::requests::{LEASE_HOLDER, PopLiteMessage, PopMessage, PopResponse, UNDELIVERED};
+use crate::proto::remoting::requests::{ChangeOptions, PopLiteMessage, PopMessage, PopResponse};
 use crate::proto::remoting::{Command, request};
 
 /// Approximate memory of a poll's task, besides its filter.
@@ -168,7 +168,7 @@ impl Poll {
         let work = async {
             let mut command = self.command();
             if self.is_renewed {
-                command = command.with(LEASE_HOLDER, &by.client.name);
+                command = command.with_ext(&by.client.lease_holder());
             }
             let response = link.call(by, command, header.poll_time as u64 + WRITE_LIMIT_MS).await;
             let leased = response.iter().flat_map(|response| messages(of, self.kind, &master.name, response)).flatten();
@@ -205,7 +205,8 @@ impl Poll {
         let attempt_id = self.header.attempt_id.as_deref();
         let may_repeat = self.has_clients_id && self.by.client.state.lock().membership.is_some();
         let hidden_ms = if may_repeat { self.header.invisible_time } else { 0 };
-        of.command(receipt, Some(hidden_ms)).with(UNDELIVERED, attempt_id.unwrap_or("-"))
+        let options = ChangeOptions { undelivered: Some(attempt_id.unwrap_or("-").into()), ..ChangeOptions::default() };
+        of.command(receipt, Some(hidden_ms)).with_ext(&options)
     }
 }
 

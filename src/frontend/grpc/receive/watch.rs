@@ -18,7 +18,7 @@ use crate::frontend::grpc::places::{ConsumeKind, Master, Place};
 use crate::ops::pop::{self, ReceiveRequest};
 use crate::proto::filter::ExpressionType;
 use crate::proto::grpc::Status;
-use crate::proto::remoting::requests::{INIT_MODE, IS_LITE_CONSUMER, LITE_CLIENT, PopQueue};
+use crate::proto::remoting::requests::{NotificationOptions, PopQueue};
 use crate::proto::remoting::{Command, request};
 
 /// Approximate memory of a notification's task.
@@ -126,14 +126,19 @@ impl Watch {
             order: self.kind != ConsumeKind::Plain,
             attempt_id: None,
         };
-        let command = Command::request(request::NOTIFICATION).with_ext(&header);
-        let command = match self.kind {
-            ConsumeKind::Lite => command.with(IS_LITE_CONSUMER, "true").with(LITE_CLIENT, &client.name),
-            // Apache's broker counts the poll time from `bornTime`.
-            ConsumeKind::Plain | ConsumeKind::Fifo => {
-                command.with(INIT_MODE, "1").with("bornTime", &client.backend.node.wall().0.to_string())
-            }
+        let options = match self.kind {
+            ConsumeKind::Lite => NotificationOptions {
+                is_lite_consumer: true,
+                client_id: Some((*client.name).into()),
+                ..NotificationOptions::default()
+            },
+            ConsumeKind::Plain | ConsumeKind::Fifo => NotificationOptions {
+                init_mode: Some(1),
+                born_time: Some(client.backend.node.wall().0),
+                ..NotificationOptions::default()
+            },
         };
+        let command = Command::request(request::NOTIFICATION).with_ext(&header).with_ext(&options);
         let asked = async { client.link(master).await?.call(&self.by, command, wait_ms + SHORT_LIMIT_MS).await };
         asked.await.map_or(Notification::Unanswered, |answer| Notification::of_response(&answer))
     }

@@ -3,7 +3,7 @@
 use std::future::Future;
 
 use super::users::forward;
-use super::{Call, PASSED_ON, Refused, json};
+use super::{Call, Refused, json};
 use crate::access::shown;
 use crate::actors::broker::pinned::pinned_settings;
 use crate::actors::state::SettingsError;
@@ -21,8 +21,8 @@ use crate::proto::body::{
 };
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{
-    DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
-    MASTER_ONLY, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
+    About, DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
+    MasterOnly, PassedOn, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
 };
 use crate::proto::remoting::{Response, request, response};
 
@@ -57,7 +57,7 @@ pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
         return Err(why.to_owned().into());
     }
     let response = update_topic(call).await?;
-    let topic = shown(call.command.ext("topic").unwrap_or_default());
+    let topic = shown(&About::of(&call.command).topic.unwrap_or_default());
     tracing::info!(
         topic,
         "created an ordinary topic in place of a static one; each broker numbers its queues separately"
@@ -70,7 +70,7 @@ pub async fn update_static_topic(call: &Call) -> Result<Response, Refused> {
 pub(super) fn forward_topic_update(call: &Call) -> Option<impl Future<Output = Response> + '_> {
     let Backend { node, routes, .. } = &*call.backend;
     // Forward only once, so that stale routes cannot cause a loop.
-    let is_direct = || call.command.ext(PASSED_ON).is_none();
+    let is_direct = || !PassedOn::of(&call.command).is_set;
     (call.command.code == request::UPDATE_AND_CREATE_TOPIC && node.role.is_slave() && is_direct()).then_some(async {
         let settings = node.settings();
         // Every broker has a topic named after its cluster, so that topic's route lists the master.
@@ -79,7 +79,7 @@ pub(super) fn forward_topic_update(call: &Call) -> Option<impl Future<Output = R
         let Some(master) = own.and_then(|own| own.broker_addrs.get(&0)) else {
             return refusal(&BrokerError::ChangeOnSlave { what: "its topics are" });
         };
-        let marked = call.command.clone().with(PASSED_ON, "true");
+        let marked = call.command.clone().with_ext(&PassedOn { is_set: true });
         forward(call, marked, master).await.unwrap_or_else(|refused| refused.0)
     })
 }
@@ -200,7 +200,7 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     let text = String::from_utf8_lossy(&call.command.body).into_owned();
     let node = &call.backend.node;
     let tables = &call.backend.tables;
-    if call.command.ext(MASTER_ONLY).is_some() && node.member().is_some() && !node.role.takes_writes() {
+    if MasterOnly::of(&call.command).is_set && node.member().is_some() && !node.role.takes_writes() {
         return Err(Refused(Response::error(response::SERVICE_NOT_AVAILABLE, BrokerError::NotAMaster.to_string())));
     }
     if let Some(group) = node.member().and_then(|member| member.group()) {

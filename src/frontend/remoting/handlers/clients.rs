@@ -17,8 +17,9 @@ use crate::proto::body::{
     CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue, from_slice,
 };
 use crate::proto::remoting::Response;
-use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
-use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, IS_GRPC, UnregisterClient};
+use crate::proto::remoting::requests::{
+    CallerAddress, GetConsumerListByGroup, HeartbeatResponse, OfGrpcClient, UnregisterClient,
+};
 
 /// HEART_BEAT (34): registers a client with its producer groups, consumer groups and subscriptions.
 pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
@@ -27,7 +28,7 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
     let connection = Connection {
         id: call.connection.id(),
         // The same address as the born host of the client's messages, by which a back-check finds the sender.
-        peer: client_address(call.peer, caller, call.command.ext(CALLER_ADDRESS)),
+        peer: client_address(call.peer, caller, CallerAddress::of(&call.command).address.as_deref()),
         language: call.command.language,
         version: call.command.version,
     };
@@ -42,7 +43,7 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         remoting.note_heartbeat(connection.id, ticket.clone());
     }
     pop::holder_seen(call.backend.pop_context(), holder(call, &data.client_id));
-    let protocol = if call.command.ext(IS_GRPC) == Some("true") { Protocol::Grpc } else { Protocol::Remoting };
+    let protocol = if OfGrpcClient::of(&call.command).is_set { Protocol::Grpc } else { Protocol::Remoting };
     if call.is_relayed {
         groups::note_relayed(node, tables, peers, connection.id);
     }

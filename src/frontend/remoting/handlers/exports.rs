@@ -8,12 +8,12 @@ use serde::Serialize;
 use super::{Call, Refused};
 use crate::env::Threshold;
 use crate::maps::CollectMap;
-use crate::proto::body::accounts::WITH_ACCOUNTS;
-use crate::proto::body::group_history::WITH_HISTORY;
 use crate::proto::body::to_vec;
-use crate::proto::pages::{NumberedPage, ONLY_DECLARED, PAGE_BYTES, json_len, page_of};
+use crate::proto::pages::{NumberedPage, PAGE_BYTES, json_len, page_of};
 use crate::proto::remoting::Response;
-use crate::proto::remoting::requests::{GroupsFrom, NextPage, TablePage, TopicsFrom};
+use crate::proto::remoting::requests::{
+    GroupsFrom, GroupsTotal, NextPage, TableOptions, TablePage, TopicsFrom, TopicsTotal,
+};
 
 /// GET_ALL_TOPIC_CONFIG (21): exports the topic table.
 pub fn topics(call: &Call) -> Result<Response, Refused> {
@@ -21,7 +21,7 @@ pub fn topics(call: &Call) -> Result<Response, Refused> {
     let topics = call.backend.tables.topics();
     if let Some(page) = NumberedPage::of(start, rows_max) {
         let (rows, total) = topics.numbered_page(page);
-        return Ok(body(&rows).with("totalTopicNum", total.to_string()));
+        return Ok(body(&rows).with_ext(&TopicsTotal { rows: total as u64 }));
     }
     table(call, || topics.snapshot(), |after, bytes| topics.page(after, bytes))
 }
@@ -33,7 +33,7 @@ pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
     match requested_page(call)? {
         None => Ok(body(&offsets.snapshot(wall))),
         Some((after, bytes)) => {
-            let with_accounts = call.command.ext(WITH_ACCOUNTS).is_some();
+            let with_accounts = TableOptions::of(&call.command).with_accounts;
             Ok(page(offsets.page(after.as_deref(), bytes, wall, with_accounts)))
         }
     }
@@ -50,15 +50,17 @@ pub fn groups(call: &Call) -> Result<Response, Refused> {
     let groups = call.backend.tables.groups();
     if let Some(page) = NumberedPage::of(start, rows_max) {
         let (rows, total) = groups.numbered_page(page);
-        return Ok(body(&rows).with("totalGroupNum", total.to_string()));
+        return Ok(body(&rows).with_ext(&GroupsTotal { rows: total as u64 }));
     }
-    if call.command.ext(WITH_HISTORY).is_some() {
+    let options = TableOptions::of(&call.command);
+    if options.with_history {
         return table(call, || groups.stored(), |after, bytes| groups.page(after, bytes));
     }
     let page = |after: Option<&str>, bytes| {
-        let (page, next) = match call.command.ext(ONLY_DECLARED) {
-            Some(_) => groups.page_from(&groups.declared(), after, bytes),
-            None => groups.page(after, bytes),
+        let (page, next) = if options.only_declared {
+            groups.page_from(&groups.declared(), after, bytes)
+        } else {
+            groups.page(after, bytes)
         };
         (page.without_history(), next)
     };

@@ -16,7 +16,9 @@ use crate::ops::pop::{Delivery, ReceiveRequest};
 use crate::proto::body::from_slice;
 use crate::proto::body::lite::LiteSubscriptionBody;
 use crate::proto::filter::ExpressionType;
-use crate::proto::remoting::requests::{GetLiteTopics, LITE_TOPIC, NEW_SET, PopLiteMessage, PullHeader};
+use crate::proto::remoting::requests::{
+    GetLiteTopics, LiteSubscriptionResponse, LiteTopicName, PopLiteMessage, PullHeader, PullResponse,
+};
 use crate::proto::remoting::{Response, response};
 
 /// LITE_SUBSCRIPTION_CTL (200071): changes a client's lite subscriptions. If one change is refused, the earlier ones
@@ -37,7 +39,7 @@ pub(super) async fn subscribe(call: &Call) -> Result<Response, Refused> {
         };
         had_sets &= lite::subscribe(call.backend.pop_context(), (&call.backend.peers, &call.lane), &request).await?;
     }
-    Ok(if had_sets { Response::success() } else { Response::success().with(NEW_SET, "true") })
+    Ok(Response::success().with_ext(&LiteSubscriptionResponse { is_new_set: !had_sets }))
 }
 
 /// GET_LITE_TOPICS (70046): reports on the lite topics of a parent topic.
@@ -74,10 +76,11 @@ pub(super) async fn delivery(call: &Call) -> Result<Delivery, Refused> {
 /// PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361) with the field `liteTopic`: pulls from one lite topic.
 pub(super) async fn pull(call: &Call) -> Result<Response, Refused> {
     let header = PullHeader::decode(&call.ext()?)?;
+    let name = LiteTopicName::given(&call.command).unwrap_or_default();
     let request = LitePull {
         group: &header.consumer_group,
         parent: &header.topic,
-        name: call.command.ext(LITE_TOPIC).unwrap_or_default(),
+        name: &name,
         queue_id: header.queue_id,
         from: header.queue_offset,
         messages_max: header.max_msg_nums,
@@ -93,10 +96,6 @@ pub(super) async fn pull(call: &Call) -> Result<Response, Refused> {
         _ => response::PULL_OFFSET_MOVED,
     };
     let min = if pulled.status == ReadStatus::OffsetTooSmall { pulled.next } else { 0 };
-    Ok(Response::error(code, pulled.status.name())
-        .with("suggestWhichBrokerId", "0")
-        .with("nextBeginOffset", pulled.next.to_string())
-        .with("minOffset", min.to_string())
-        .with("maxOffset", pulled.max.to_string())
-        .with_body(pulled.records))
+    let offsets = PullResponse::new(0, pulled.next as i64, min as i64, pulled.max as i64);
+    Ok(Response::error(code, pulled.status.name()).with_ext(&offsets).with_body(pulled.records))
 }

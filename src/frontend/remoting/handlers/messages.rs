@@ -9,7 +9,8 @@ use crate::frontend::remoting::responses::refusal;
 use crate::ops::recall::Recall;
 use crate::ops::{self, messages};
 use crate::proto::remoting::requests::{
-    ConsumerSendMsgBack, QueryMessage, QueryMessageResponse, RecallMessage, ViewMessageById,
+    ConsumerSendMsgBack, QueryIndex, QueryMessage, QueryMessageResponse, RecallMessage, RecallMessageResponse,
+    SendRefusal, ViewMessageById,
 };
 use crate::proto::remoting::{Response, response};
 use crate::store::index::KeyQuery;
@@ -18,8 +19,7 @@ use crate::store::index::KeyQuery;
 pub fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryMessage::decode(&ext)?;
-    // From 5.4.0 on: K for keys, U for unique keys, T for tags.
-    if ext.str("indexType").is_some_and(|kind| kind == "T") {
+    if QueryIndex::of(&ext).kind.is_some_and(|kind| kind == "T") {
         let remark = "a query by tag (indexType=T) is not supported: metaq indexes keys and unique keys only";
         return Ok(Response::error(response::REQUEST_CODE_NOT_SUPPORTED, remark));
     }
@@ -103,9 +103,13 @@ pub async fn recall(call: &Call) -> Result<Response, Refused> {
         peer: call.peer,
     };
     let Backend { node, log, tables, timer, .. } = &*call.backend;
-    let response = match ops::recall::recall(node, log, tables, timer, &request).await {
-        Ok(unique_key) => Response::success().with("msgId", unique_key),
-        Err(error) => refusal(&error),
-    };
-    Ok(response.with("MSG_REGION", node.settings().send.region.clone()))
+    let recalled = ops::recall::recall(node, log, tables, timer, &request).await;
+    let settings = node.settings();
+    let region = settings.send.region.as_str().into();
+    Ok(match recalled {
+        Ok(unique_key) => {
+            Response::success().with_ext(&RecallMessageResponse { msg_id: unique_key.into(), region: Some(region) })
+        }
+        Err(error) => refusal(&error).with_ext(&SendRefusal { region, trace_on: None }),
+    })
 }

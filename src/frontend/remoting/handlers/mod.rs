@@ -45,9 +45,6 @@ use crate::ops::access::{Invalid, Ticket};
 use crate::proto::body::to_vec;
 use crate::proto::remoting::{Command, ExtFields, FieldError, HeadError, Response, own_request, request, response};
 
-/// The field that marks a request which another broker has forwarded. Such a request takes no second hop.
-const PASSED_ON: &str = "passedOn";
-
 /// A request and where it came from.
 pub(crate) struct Call {
     /// The broker's state.

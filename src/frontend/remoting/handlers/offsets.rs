@@ -11,8 +11,8 @@ use crate::ops::pop::lite::{self, LiteSearch};
 use crate::proto::QueueOffset;
 use crate::proto::remoting::Response;
 use crate::proto::remoting::requests::{
-    BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, LITE_TOPIC, OffsetResponse, QueryConsumerOffset,
-    SUBSCRIBED_AT, SUBSCRIBED_MS_AGO, SearchOffsetByTimestamp, StoretimeResponse, UpdateConsumerOffset,
+    BoundaryType, GetEarliestMsgStoretime, GetMaxOffset, GetMinOffset, LiteTopicName, OffsetResponse,
+    QueryConsumerOffset, SearchOffsetByTimestamp, StoretimeResponse, Subscribed, UpdateConsumerOffset,
 };
 use crate::store::Boundary;
 
@@ -22,12 +22,11 @@ pub async fn query(call: &Call) -> Result<Response, Refused> {
     let header = QueryConsumerOffset::decode(&ext)?;
     let group = &*header.consumer_group;
     let starts = call.backend.starts();
-    if let Some(time) = ext.str(SUBSCRIBED_AT) {
-        let time: i64 =
-            time.parse().map_err(|_| format!("the field {SUBSCRIBED_AT} must be a time in milliseconds"))?;
+    if let Subscribed { at: Some(time), ms_ago } = Subscribed::of(&ext) {
+        let time: i64 = time.parse().map_err(|_| "the field subscribedAt must be a time in milliseconds".to_owned())?;
         // Take the earlier of two estimates of when the client subscribed. `time` is too late if the sender's clock is
         // ahead, and `age_ms` is too small if the request was held up.
-        let age_ms: u32 = ext.str(SUBSCRIBED_MS_AGO).and_then(|age| age.parse().ok()).unwrap_or(0);
+        let age_ms = ms_ago.and_then(|age| u32::try_from(age).ok()).unwrap_or(0);
         let version = time.min(call.backend.node.wall().plus(-i64::from(age_ms)).0);
         Box::pin(starts.subscribe(&call.lane, group, &header.topic, version)).await?;
     }
@@ -79,7 +78,7 @@ pub async fn search(call: &Call) -> Result<Response, Refused> {
         BoundaryType::Lower => Boundary::Lower,
         BoundaryType::Upper => Boundary::Upper,
     };
-    if let Some(name) = call.command.ext(LITE_TOPIC).filter(|name| !name.is_empty()) {
+    if let Some(name) = LiteTopicName::given(&call.command).as_deref() {
         let search =
             LiteSearch { parent: &header.topic, name, queue_id: header.queue_id, time: header.timestamp, boundary };
         return Ok(offset(QueueOffset(lite::at_time(call.backend.pop_context(), &call.lane, &search).await?)));

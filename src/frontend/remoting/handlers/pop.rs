@@ -21,8 +21,8 @@ use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::receipt::{Origin, Receipt, epoch_of, revive_queue_of};
 use crate::proto::remoting::requests::{
-    ATTEMPT_ID, AckMessage, ChangeInvisibleTimeResponse, DEAD_LETTER, INIT_MODE, IS_LITE_CONSUMER, LEASE_HOLDER,
-    LITE_CLIENT, LITE_TOPIC, ORDER_BY_GROUP, PopMessage, PopQueue, PopResponse, STALE_HANDLE, SUSPEND, UNDELIVERED,
+    AckMessage, AckOutcome, ChangeInvisibleTimeResponse, ChangeOptions, LeaseHolder, LiteTopicName,
+    NotificationOptions, NotificationResponse, OrderByGroup, PollingInfoResponse, PopMessage, PopQueue, PopResponse,
 };
 use crate::proto::remoting::{Response, ResponseFrame, request, response};
 
@@ -88,7 +88,7 @@ async fn delivery(call: &Call) -> Result<Delivery, Refused> {
 
 /// Whether the receiver leaves the order to its consumer group, and that is orderly.
 async fn is_ordered_by_group(call: &Call, group: &str, topic: &str) -> Result<bool, BrokerError> {
-    if call.command.ext(ORDER_BY_GROUP).is_none() {
+    if !OrderByGroup::of(&call.command).is_set {
         return Ok(false);
     }
     let PopContext { node, log, tables, .. } = call.backend.pop_context();
@@ -103,7 +103,7 @@ pub(super) fn holder(call: &Call, client_id: &str) -> Holder {
 
 /// The gRPC push consumer for which another broker has sent this request.
 pub(super) fn named_holder(call: &Call) -> Option<Holder> {
-    call.command.ext(LEASE_HOLDER).map(|client_id| holder(call, client_id))
+    LeaseHolder::of(&call.command).client_id.map(|client_id| holder(call, &client_id))
 }
 
 /// Runs a long poll, and ends it with an error if its user loses the right to it.
@@ -147,10 +147,8 @@ fn fields(delivery: &Delivery) -> PopResponse<'static> {
 pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
     let results = pop::ack(call.backend.pop_context(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
-    Ok(match results[..] {
-        [Validity::Stale] => Response::success().with(STALE_HANDLE, "true"),
-        _ => Response::success(),
-    })
+    let is_stale = matches!(results[..], [Validity::Stale]);
+    Ok(Response::success().with_ext(&AckOutcome { is_stale, is_dead_letter: false }))
 }
 
 /// BATCH_ACK_MESSAGE (200151): acknowledges several POP messages.
@@ -188,21 +186,24 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let handle = handle(call, &header)?;
     let pop_context = call.backend.pop_context();
     let group = &*header.consumer_group;
+    let options = ChangeOptions::of(&call.command);
     let (validity, invisible_time) = if let Some(holder) = named_holder(call) {
-        let validity = pop::renew(pop_context, group, &handle, holder, call.command.ext(ATTEMPT_ID))?;
+        let validity = pop::renew(pop_context, group, &handle, holder, options.attempt_id.as_deref())?;
         if validity == Validity::Stale {
             pop::confirm_stale(pop_context, &handle).await?;
         }
         (validity, hidden_ms)
-    } else if let attempt_id @ Some(_) = call.command.ext(UNDELIVERED) {
+    } else if let attempt_id @ Some(_) = options.undelivered.as_deref() {
         (pop::take_back(pop_context, group, &handle, attempt_id)?, 0)
-    } else if call.command.ext(DEAD_LETTER).is_some() {
+    } else if options.gives_up {
         match pop::give_up(pop_context, &call.lane, group, &handle).await? {
-            Validity::Valid | Validity::Done => return Ok(Response::success().with(DEAD_LETTER, "true")),
+            Validity::Valid | Validity::Done => {
+                return Ok(Response::success().with_ext(&AckOutcome { is_stale: false, is_dead_letter: true }));
+            }
             Validity::Stale => (Validity::Stale, 0),
         }
     } else {
-        let suspends = handle.incarnation.is_some() && call.command.ext(SUSPEND) == Some("true");
+        let suspends = handle.incarnation.is_some() && options.suspends;
         pop::change(pop_context, group, &handle, hidden_ms, if suspends { Hiding::Suspend } else { Hiding::Change })
             .await?
     };
@@ -236,7 +237,7 @@ fn handle(
         .topic_directory
         .get(topic)
         .ok_or_else(|| BrokerError::PullTopicNotExist { topic: topic.to_string() })?;
-    if let Some(name) = call.command.ext(LITE_TOPIC).filter(|name| !name.is_empty()) {
+    if let Some(name) = LiteTopicName::given(&call.command).as_deref() {
         let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is not a receipt handle"))?;
         let receipt =
             Receipt { lite_topic: Some(name.into()), origin: Origin::Topic, offset: *offset as u64, ..receipt };
@@ -297,13 +298,13 @@ pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
 pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
     let header = PopQueue::decode(&call.ext()?)?;
     let is_ordered = header.order || is_ordered_by_group(call, &header.consumer_group, &header.topic).await?;
-    let from_first = call.command.ext(INIT_MODE) != Some("1");
+    let options = NotificationOptions::of(&call.command);
+    let from_first = options.init_mode != Some(1);
     let request = ReceiveRequest { from_first, is_ordered, ..unleased(&header) };
     let poll = async {
         let pop_context = call.backend.pop_context();
-        let is_lite_consumer = call.command.ext(IS_LITE_CONSUMER) == Some("true");
-        let result = match call.command.ext(LITE_CLIENT) {
-            Some(client_id) if is_lite_consumer => {
+        let result = match options.client_id.as_deref() {
+            Some(client_id) if options.is_lite_consumer => {
                 pop::lite::has_ready_names(pop_context, &request, holder(call, client_id)).await
             }
             _ => pop::has_messages(pop_context, &call.lane, &request).await,
@@ -314,7 +315,8 @@ pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
         }
     };
     let (has_messages, is_full) = while_permitted(call, poll).await?;
-    Ok(Response::success().with("hasMsg", has_messages.to_string()).with("pollingFull", is_full.to_string()))
+    let outcome = NotificationResponse { has_messages: Some(has_messages), is_polling_full: Some(is_full) };
+    Ok(Response::success().with_ext(&outcome))
 }
 
 /// POLLING_INFO (200055): returns the number of a group's POP long polls that wait on a queue.
@@ -330,5 +332,5 @@ pub(super) fn polling_info(call: &Call) -> Result<Response, Refused> {
         .get(&consumer_group)
         .ok_or_else(|| BrokerError::PullGroupNotExist { group: consumer_group.to_string() })?;
     let waiting = tables.ledgers.lines.waiting(group.name(), &QueueKey::new(Arc::clone(view.name()), queue_id.max(-1)));
-    Ok(Response::success().with("pollingNum", waiting.to_string()))
+    Ok(Response::success().with_ext(&PollingInfoResponse { waiting: waiting as u64 }))
 }

@@ -10,7 +10,8 @@ use crate::actors::broker::reach::{Exchange, accepts, exchange, reaches};
 use crate::actors::state::Node;
 use crate::frontend::remoting::relay::Handling;
 use crate::net::tls::is_about_certificate;
-use crate::proto::body::peers::{MEMBER, OF_MASTER, OF_MEMBER, PeerRefusal, PeerReport, REPORT};
+use crate::proto::body::peers::{PeerRefusal, PeerReport};
+use crate::proto::remoting::requests::{ProbePeers, ProbeScope};
 use crate::proto::remoting::{Response, response};
 
 /// The outcome of each probe, by server address.
@@ -19,11 +20,14 @@ type Exchanges = BTreeMap<String, Exchange>;
 /// PROBE_PEERS (70042): probes the other servers, and reports the results.
 pub(super) async fn peers(call: &Call) -> Response {
     let node = &call.backend.node;
-    match call.command.ext(REPORT) {
+    let ProbePeers { scope, member } = ProbePeers::of(&call.command);
+    match scope {
         None => json(&refusals(node, &exchanges(node).await)),
-        Some(OF_MASTER) => json(&PeerReport { relays_to: reached_master(node).await, ..PeerReport::default() }),
-        Some(OF_MEMBER) => json(&report_of_member(node, call.command.ext(MEMBER).unwrap_or_default()).await),
-        Some(_) => json(&report(node).await),
+        Some(ProbeScope::Master) => {
+            json(&PeerReport { relays_to: reached_master(node).await, ..PeerReport::default() })
+        }
+        Some(ProbeScope::Member) => json(&report_of_member(node, &member.unwrap_or_default()).await),
+        Some(ProbeScope::All) => json(&report(node).await),
     }
 }
 

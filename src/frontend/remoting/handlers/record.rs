@@ -10,14 +10,13 @@ use crate::frontend::Backend;
 use crate::maps::CollectMap;
 use crate::ops::admin::record::{Recording, Subject};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
-use crate::proto::body::changes::{self, COMMAND, ChangeList, ChangeQuery, RecordedChange, ReportedChange, UNRECORDED};
+use crate::proto::body::changes::{self, ChangeList, ChangeQuery, RecordedChange, ReportedChange};
 use crate::proto::body::lists::DeletedGroups;
 use crate::proto::body::misses::EndMisses;
 use crate::proto::body::{
     ResetOffsetBody, SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
     TopicList, from_slice,
 };
-use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
 use crate::proto::remoting::request::*;
 use crate::proto::remoting::{Response, own_request, requests as header, response};
 
@@ -29,14 +28,14 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
         return serve.await.unwrap_or_else(|refused| refused.0);
     }
     let Backend { node, log, tables, .. } = &*call.backend;
-    let claimed = call.command.ext(CALLER_ADDRESS).and_then(|address| address.parse().ok());
+    let claimed = header::CallerAddress::of(&call.command).address.and_then(|address| address.parse().ok());
     let unknown = Caller::trusted_at(Source { peer: call.peer, claimed });
     let caller = call.ticket.as_ref().map_or(&unknown, |ticket| &ticket.caller);
     let request = name(call.command.code).or(own_request::name(call.command.code)).unwrap_or_default();
     let unstored = Box::pin(unstored_offsets(call, &subjects)).await;
     let mut recording = Recording::begin((node, log, tables), caller, request, subjects);
     recording.unstored = unstored;
-    recording.command = call.command.ext(COMMAND).map(str::to_owned);
+    recording.command = header::OffsetsCommand::of(&call.command).id.map(String::from);
 
     let response = serve.await.unwrap_or_else(|refused| refused.0);
     let error = (response.code != response::SUCCESS).then(|| response.remark.clone().unwrap_or_default());
@@ -45,16 +44,18 @@ pub(super) async fn around(call: &Call, serve: impl Future<Output = Result<Respo
         recording.targets =
             Some(moved.iter().map(|(queue, to)| (queue.queue_id.to_string(), to.to_string())).collect_map());
     }
-    if response.ext.iter().any(|(name, value)| name == header::SKIPPED && value == "true") {
-        let [offset, topic, queue] = ["offset", "topic", "queueId"].map(|it| call.command.ext(it).unwrap_or_default());
+    if header::SkipMessageResponse::of(&response).is_skipped == Some(true)
+        && let Ok(ext) = call.ext()
+        && let Ok(header::SkipMessage { offset, topic, queue_id, .. }) = header::SkipMessage::decode(&ext)
+    {
         recording.targets =
-            Some([(changes::SKIPPED.to_owned(), format!("offset {offset} of {topic}, queue {queue}"))].into());
+            Some([(changes::SKIPPED.to_owned(), format!("offset {offset} of {topic}, queue {queue_id}"))].into());
     }
     if call.command.code == own_request::REPORT_CHANGE {
         recording.targets = reported(call).ok().map(|change| change.new);
     }
     let is_recorded = recording.finish(error.as_deref()).await;
-    if is_recorded || error.is_some() { response } else { response.with(UNRECORDED, "true") }
+    if is_recorded || error.is_some() { response } else { response.with_ext(&header::Unrecorded { is_set: true }) }
 }
 
 /// The body of REPORT_CHANGE (70052). The request has no effect but its entry in the record.
@@ -72,7 +73,7 @@ async fn unstored_offsets(call: &Call, subjects: &[Subject]) -> BTreeMap<String,
     if ![INVOKE_BROKER_TO_RESET_OFFSET, CLONE_GROUP_OFFSET].contains(&call.command.code) {
         return unstored;
     }
-    let only = call.command.ext("queueId").and_then(|id| id.parse().ok()).filter(|id| *id >= 0);
+    let only = header::About::of(&call.command).queue_id.filter(|id| *id >= 0);
     for subject in subjects {
         if let Subject::Offsets { group, topic } = subject {
             let found = call.backend.starts().unstored(&call.lane, (group, topic), only).await;

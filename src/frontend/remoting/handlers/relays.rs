@@ -7,7 +7,7 @@ use crate::broker::BrokerError;
 use crate::net::CallError;
 use crate::ops::messages::record_at;
 use crate::proto::message::ids;
-use crate::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
+use crate::proto::remoting::requests::{ConsumeDirectlyContext, ConsumeMessageDirectly, GetConsumerRunningInfo};
 use crate::proto::remoting::{Command, Response, request, response, version};
 
 /// How long a client may take to respond.
@@ -35,14 +35,14 @@ pub async fn consume_directly(call: &Call) -> Result<Response, Refused> {
             .map_err(|error| Refused(Response::error(response::SYSTEM_ERROR, error.to_string())))?;
         let offset = at.0 as i64;
         command.body = record_at(&backend.log, &call.lane, offset, BrokerError::NoRecord { offset }).await?;
-        command.ext.set("brokerName", &backend.node.settings().config.broker_name);
     }
-    if let Some(topic) = header.topic.as_deref().and_then(|topic| backend.tables.topic_directory.get(topic)) {
-        command.ext.set("topicSysFlag", &topic.config().topic_sys_flag.to_string());
-    }
-    if let Some(group) = backend.tables.group_directory.get(&header.consumer_group) {
-        command.ext.set("groupSysFlag", &group.config().group_sys_flag.to_string());
-    }
+    let topic = header.topic.as_deref().and_then(|topic| backend.tables.topic_directory.get(topic));
+    let group = backend.tables.group_directory.get(&header.consumer_group);
+    command.set_ext(&ConsumeDirectlyContext {
+        broker_name: header.msg_id.is_some().then(|| backend.node.settings().config.broker_name.clone().into()),
+        topic_sys_flag: topic.map(|topic| topic.config().topic_sys_flag),
+        group_sys_flag: group.map(|group| group.config().group_sys_flag),
+    });
     relay(call, &header.consumer_group, header.client_id.as_deref().unwrap_or_default(), command).await
 }
 

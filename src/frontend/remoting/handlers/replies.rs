@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::{OptionFuture, join};
 
-use super::{Call, PASSED_ON, Refused};
+use super::{Call, Refused};
 use crate::access::Caller;
 use crate::actors::state::{Settings, store_failure};
 use crate::broker::admin::losses::Loss;
@@ -20,8 +20,7 @@ use crate::net::CallError;
 use crate::ops::send::tags_code;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, encode_record, ids};
-use crate::proto::remoting::on_behalf::CALLER_ADDRESS;
-use crate::proto::remoting::requests::{PushReplyMessage, SendHeader, SendResponse};
+use crate::proto::remoting::requests::{CallerAddress, PassedOn, PushReplyMessage, SendHeader, SendResponse};
 use crate::proto::remoting::{Command, Response, request, response};
 use crate::store::AppendBatch;
 
@@ -53,7 +52,7 @@ pub async fn reply(call: &Call) -> Result<Response, Refused> {
     let text = header.properties.str();
     let backend = &call.backend;
     let settings = backend.node.settings();
-    if call.command.ext(PASSED_ON).is_some() {
+    if PassedOn::of(&call.command).is_set {
         // The broker that has passed the reply on also stores and counts it.
         settings.send.check_body(&call.command.body)?;
         return Ok(push(call, &header, &text).await.map_or_else(Response::from, |()| Response::success()));
@@ -152,7 +151,7 @@ async fn pass_on(call: &Call, topic: &str) -> bool {
     let Backend { node, routes, reply_links, .. } = &*call.backend;
     let route = routes.of_own(node, topic).await;
     let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
-    let command = caller.forwarded(&node.env, call.command.clone().with(PASSED_ON, "true"));
+    let command = caller.forwarded(&node.env, call.command.clone().with_ext(&PassedOn { is_set: true }));
     reply_links.pass_on(node, &route, command, PUSH_LIMIT).await
 }
 
@@ -170,7 +169,7 @@ async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), Un
     crate::sometimes!(handle.is_none(), "a reply found its requester gone");
     let handle = handle.ok_or_else(not_connected)?;
     let caller = call.ticket.as_ref().map(|ticket| &ticket.caller);
-    let replier = client_address(call.peer, caller, call.command.ext(CALLER_ADDRESS));
+    let replier = client_address(call.peer, caller, CallerAddress::of(&call.command).address.as_deref());
     let now = backend.node.wall();
     let text = properties::edited(text, &[Edit::Set(properties::PUSH_REPLY_TIME, &now.0.to_string())]);
     let pushed = PushReplyMessage {

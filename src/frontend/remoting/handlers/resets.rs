@@ -20,7 +20,7 @@ use crate::proto::body::{
     GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC, from_slice, to_vec,
 };
 use crate::proto::remoting::requests::{
-    CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset, SKIPPED, SkipMessage,
+    CloneGroupOffset, GetConsumerStatus, ResetConsumerClientOffset, ResetOffset, SkipMessage, SkipMessageResponse,
 };
 use crate::proto::remoting::{Command, Language, Response, request, response};
 
@@ -83,7 +83,7 @@ pub async fn skip(call: &Call) -> Result<Response, Refused> {
         }
     });
     let is_skipped = outcome.await.map_err(|_| Stopping)??;
-    Ok(Response::success().with(SKIPPED, is_skipped.to_string()))
+    Ok(Response::success().with_ext(&SkipMessageResponse { is_skipped: Some(is_skipped) }))
 }
 
 /// Sends the reset to the queue's owner, unless it pulls soon.

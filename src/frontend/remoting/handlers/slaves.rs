@@ -8,11 +8,10 @@ use futures::pin_mut;
 
 use super::exports::{keep_page, page, requested_page};
 use super::{Call, Refused};
-use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
 use crate::actors::ha::FollowState;
 use crate::broker::BrokerError;
-use crate::broker::metadata_sync::{HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS, REWINDS, tells_now};
+use crate::broker::metadata_sync::{HOLD_MS, PROGRESS_EVERY_MS, tells_now};
 use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership::Event;
@@ -22,8 +21,8 @@ use crate::proto::body::{
     DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo, from_slice, to_vec,
 };
 use crate::proto::remoting::requests::{
-    ExchangeBrokerHaInfo, KeptOffsetsResponse, LeaveMasterResponse, MetadataMarks, PromoteBroker,
-    PromoteBrokerResponse, Standing, Supersede,
+    ExchangeBrokerHaInfo, KeptOffsetsResponse, LeaveMaster, LeaveMasterResponse, MetadataMarks, MetadataNews,
+    PromoteBroker, PromoteBrokerResponse, Standing, Supersede,
 };
 use crate::proto::remoting::{Response, request};
 use crate::store::parked;
@@ -54,13 +53,12 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
         if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
             let min_phy_offset = backend.log.store.min().0 as i64;
             let marks = MetadataMarks { min_phy_offset, ..header(Some(now)) };
-            let mut response = Response::success().with_ext(&marks).with_body(to_vec(&group));
+            let response = Response::success().with_ext(&marks).with_body(to_vec(&group));
             let seen_offsets = if seen.incarnation == now.incarnation { seen.offsets } else { 0 };
             let rewinds = backend.tables.offsets().rewinds_after(seen_offsets);
-            if let Some(rewinds) = rewinds {
-                response = response.with(REWINDS, String::from_utf8_lossy(&to_vec(&rewinds)));
-            }
-            return Ok(if backend.tables.modes().is_empty() { response } else { response.with(HAS_MODES, "true") });
+            let rewinds = rewinds.map(|rewinds| String::from_utf8_lossy(&to_vec(&rewinds)).into_owned().into());
+            let has_modes = !backend.tables.modes().is_empty();
+            return Ok(response.with_ext(&MetadataNews { rewinds, has_modes }));
         }
         let pause_ms = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
         let pause = backend.node.env.clock.sleep(Duration::from_millis(pause_ms as u64));
@@ -126,7 +124,7 @@ pub async fn promote(call: &Call) -> Result<Response, Refused> {
 /// LEAVE_MASTER (70004): makes this slave stop following its master. Returns its log's end and epochs.
 pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
-    let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
+    let known = LeaveMaster::of(&call.command).state_version;
     let state_version = backend.replication.group.get().state_version.max(known.unwrap_or(0));
     backend.role.report(Event::LeaveRequested { state_version }).await?;
     if backend.node.role.takes_writes() {

@@ -10,12 +10,11 @@ use crate::config::broker::{BrokerRole, BrokerSettings};
 use crate::ops::admin::progress::{Progress, Wanted, progress_of};
 use crate::ops::admin::queues::{EntryQuery, asked_subscription, entries};
 use crate::ops::admin::{clients, offsets, progress as consumption, topics};
-use crate::proto::body::route::{PINNED_SETTINGS, REPLICA_GROUP_ID, SETTINGS_IN_EFFECT, SHARES_SETTINGS};
 use crate::proto::body::{DataVersion, KvTable};
 use crate::proto::remoting::requests::{
     GetBrokerConfigResponse, GetBrokerConsumeStats, GetConsumeStats, GetConsumerConnectionList,
     GetProducerConnectionList, GetTopicStatsInfo, QueryConsumeQueue, QueryConsumeTimeSpan, QueryCorrectionOffset,
-    QuerySubscriptionByConsumer, QueryTopicConsumeByWho, QueryTopicsByConsumer, ViewBrokerStatsData,
+    QuerySubscriptionByConsumer, QueryTopicConsumeByWho, QueryTopicsByConsumer, SettingsState, ViewBrokerStatsData,
 };
 use crate::proto::remoting::{Response, response, version};
 
@@ -30,22 +29,15 @@ pub fn config(call: &Call) -> Result<Response, Refused> {
         let waits = call.backend.replication.ha.quorum().waits() && call.backend.node.member().is_none();
         settings.config.broker_role = if waits { BrokerRole::SyncMaster } else { BrokerRole::AsyncMaster };
     }
-    let mut response = settings_response(&settings, &version);
-    if let Some(group) = call.backend.node.member().and_then(|member| member.group())
-        && !settings.config.service_address.is_empty()
-    {
-        response = response.with(REPLICA_GROUP_ID, group.id.to_string());
-    }
-    if call.backend.node.member().is_some() {
-        response = response.with(SHARES_SETTINGS, "true");
-    }
-    if let Some(pins) = pinned_settings(&call.backend.node).to_text() {
-        response = response.with(PINNED_SETTINGS, pins);
-    }
-    Ok(match call.backend.node.pending_settings().in_effect() {
-        Some(values) => response.with(SETTINGS_IN_EFFECT, values),
-        None => response,
-    })
+    let node = &call.backend.node;
+    let group = node.member().and_then(|member| member.group());
+    let has_service_address = !settings.config.service_address.is_empty();
+    Ok(settings_response(&settings, &version).with_ext(&SettingsState {
+        replica_group_id: if has_service_address { group.map(|group| group.id) } else { None },
+        shares_settings: node.member().is_some(),
+        pinned: pinned_settings(node).to_text().map(Into::into),
+        in_effect: node.pending_settings().in_effect().map(Into::into),
+    }))
 }
 
 pub(crate) fn settings_response(settings: &BrokerSettings, version: &DataVersion) -> Response {

@@ -8,6 +8,7 @@ use crate::frontend::Backend;
 use crate::proto::body::from_slice;
 use crate::proto::pages::PAGE_BYTES;
 use crate::proto::remoting::Response;
+use crate::proto::remoting::requests::CheckMaster;
 
 /// WAIT_TABLE_CHANGE (70030): a slave's long poll for changes of the master's tables.
 pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
@@ -26,7 +27,7 @@ pub fn locks(call: &Call) -> Result<Response, Refused> {
 /// CHECK_MASTER (70032): checks that this broker is the master of the given epoch.
 pub fn check_master(call: &Call) -> Result<Response, Refused> {
     let Backend { node, log, replication, .. } = &*call.backend;
-    let epoch = call.command.ext("epoch").and_then(|epoch| epoch.parse().ok());
+    let epoch = CheckMaster::of(&call.command).epoch;
     let epoch = epoch.ok_or_else(|| "the field `epoch` is missing, or not a number".to_owned())?;
     Ok(json(&stamps::check_master(node, log, replication, epoch)?))
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::future::{Either, select};
 
 use super::{Call, Refused, json, users_repeat};
-use crate::access::requests::{LAST_RESORT, changes_users};
+use crate::access::requests::changes_users;
 use crate::access::{Caller, ChangeError, Denied, Entry, PolicyType, Table, sealed, shown, subject_user};
 use crate::actors::security::Upstream;
 use crate::broker::BrokerError;
@@ -18,7 +18,9 @@ use crate::net::{NoRequests, OwnedConnection, Request, connect};
 use crate::ops::access::{change_users, users_of_broker};
 use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::from_slice;
-use crate::proto::remoting::requests::{AclRequest, CheckAccess, ListAcls, ListUsers, UserRequest, WaitAccessChange};
+use crate::proto::remoting::requests::{
+    AclRequest, CheckAccess, LastResort, ListAcls, ListUsers, RepeatAccessChange, UserRequest, WaitAccessChange,
+};
 use crate::proto::remoting::signature::Signed;
 use crate::proto::remoting::{Command, Head, Response, frame, own_request, request, response};
 
@@ -82,8 +84,8 @@ pub async fn copy(call: &Call) -> Result<Response, Refused> {
 /// REPEAT_ACCESS_CHANGE (70022): applies at a slave a change of users that its master replays. See [`users_repeat`].
 pub async fn repeated_change(call: &Call) -> Result<Response, Refused> {
     let Backend { node, replication, .. } = &*call.backend;
-    let code = call.command.ext(users_repeat::CODE).and_then(|code| code.parse().ok()).filter(|it| changes_users(*it));
-    let code = code.ok_or_else(|| format!("the field `{}` names no change of users", users_repeat::CODE))?;
+    let code = RepeatAccessChange::of(&call.command).code.filter(|it| changes_users(*it));
+    let code = code.ok_or_else(|| "the field `change` names no change of users".to_owned())?;
     if node.role.takes_writes() || node.access.has_members() || node.access.is_on() {
         return Err("only a slave without inner credentials and access control repeats a change".to_owned().into());
     }
@@ -293,9 +295,10 @@ pub fn check_access(call: &Call) -> Result<Response, Refused> {
         CheckAccess::decode(&call.ext()?)?.peer.parse().map_err(|_| "the field `peer` is not IP:PORT".to_owned())?;
     let frame = frame::next(&call.command.body).ok().flatten().ok_or_else(|| "the body is not a frame".to_owned())?;
     let head = Head::parse(frame.serialization, frame.header)?;
-    let rules = match call.command.ext(LAST_RESORT) {
-        Some(_) => Arc::new(access.rules_of_last_resort()),
-        None => access.snapshot().rules,
+    let rules = if LastResort::of(&call.command).is_set {
+        Arc::new(access.rules_of_last_resort())
+    } else {
+        access.snapshot().rules
     };
     let (caller, _) = gate::check(access, &rules, peer, &head, frame.body).map_err(Refused)?;
     match caller.name() {

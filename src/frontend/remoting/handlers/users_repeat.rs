@@ -10,10 +10,8 @@ use crate::actors::broker::members;
 use crate::actors::state::{Node, Replication};
 use crate::config::broker::BrokerSettings;
 use crate::maps::CollectMap;
+use crate::proto::remoting::requests::RepeatAccessChange;
 use crate::proto::remoting::{Command, own_request};
-
-/// The field of REPEAT_ACCESS_CHANGE that holds the code of the original request.
-pub(super) const CODE: &str = "change";
 
 /// How long a slave may take to save the change. Apache's tools wait 5 s for the master's response.
 const SAVE_LIMIT: Duration = Duration::from_secs(2);
@@ -27,7 +25,7 @@ pub(super) async fn at_slaves(node: &Node, replication: &Replication, change: &C
     let repeat = async |(address, id): (String, u64)| {
         let mut command = Command { code: own_request::REPEAT_ACCESS_CHANGE, flag: 0, ..change.clone() };
         command.remove_signature();
-        command.ext.set(CODE, &change.code.to_string());
+        command.set_ext(&RepeatAccessChange { code: Some(change.code) });
         members::ask(&node.env, &address, command, SAVE_LIMIT).await.map(|_| id)
     };
     for id in join_all(addresses.into_iter().map(repeat)).await.into_iter().flatten() {

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 
 use super::MemberService;
 use super::held::{Held, LastHeartbeat, Request, put, requests_in};
-use super::link::{Link, OUTPUT_BYTES_MAX, TAKES_PROBES, put_signal};
+use super::link::{Link, OUTPUT_BYTES_MAX, put_signal};
 use super::local::Local;
 use super::rules::Router;
 use super::rules::handling::{HOLD, Handling, Kind};
@@ -23,6 +23,7 @@ use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::{ReplyTo, refusal};
 use crate::frontend::remoting::service::callers_of;
 use crate::net::{Charge, ConnectionHandle, Output};
+use crate::proto::remoting::requests::RelayOpen;
 use crate::proto::remoting::{Head, RawFrame, Response, own_request, request, response};
 
 /// The bytes of one client's held or relayed requests above which no more are read.
@@ -163,7 +164,7 @@ impl MemberConnection {
         let client = self.router.on_relay_open(head, self.local.has_served());
         self.local.peer = client.map_err(Refusal::response)?;
         self.local.is_relayed = true;
-        self.local.takes_probes = head.ext.bool(TAKES_PROBES) == Some(true);
+        self.local.takes_probes = RelayOpen::of(&head.ext).takes_probes;
         self.heartbeat.adopt(frame.body, member.now());
         member.relays.fetch_add(1, Ordering::Relaxed);
         Ok(())

@@ -13,17 +13,14 @@ use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::held::{ENTRY_BYTES, Request, put};
-use super::rules::CLIENT_ADDRESS;
 use crate::env::{Env, Party, Stream};
 use crate::frontend::remoting::link_probes::PROBE;
 use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::ReplyTo;
 use crate::net::{self, Charge, ConnectionHandle};
+use crate::proto::remoting::requests::RelayOpen;
 use crate::proto::remoting::{Command, Head, RawFrame, Response, Serialization, frame, own_request, response};
 
-/// The field of RELAY_OPEN that says that the relay responds to a [`PROBE`] itself. Up to 0.4.0, it passed probes on to
-/// its client.
-pub(super) const TAKES_PROBES: &str = "takesProbes";
 /// Bytes in a client's buffer above which nothing more is fetched for it.
 pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
@@ -73,9 +70,8 @@ impl Link {
     /// Connects, and waits for the master to accept the link. No request of the client is sent before that: a server
     /// that does not know RELAY_OPEN would grant it the rights of this member's address.
     pub(super) async fn open(env: Env, address: String, client: SocketAddr, heartbeat: Vec<u8>) -> io::Result<Link> {
-        let mut open = Command::request(own_request::RELAY_OPEN)
-            .with(CLIENT_ADDRESS, &client.to_string())
-            .with(TAKES_PROBES, "true");
+        let header = RelayOpen { client: Some(client), takes_probes: true };
+        let mut open = Command::request(own_request::RELAY_OPEN).with_ext(&header);
         open.body = heartbeat;
         if let Some(credentials) = env.identity.as_ref().and_then(|identity| identity.credentials()) {
             open = open.signed(&credentials);

@@ -56,3 +56,19 @@ ext_fields! {
         peer: Cow<'a, str> = "peer",
     }
 }
+
+ext_fields! {
+    /// Marks CHECK_ACCESS (70014) when no master could check the request. A broker then checks it even if it has not yet
+    /// heard from its replica group.
+    pub lenient struct LastResort {
+        is_set: bool = "lastResort" if present,
+    }
+}
+
+ext_fields! {
+    /// REPEAT_ACCESS_CHANGE (70022): a master replays a change of users at a slave. The other fields are the change's.
+    pub lenient struct RepeatAccessChange {
+        /// The code of the original request.
+        code: Option<i32> = "change",
+    }
+}

@@ -4,9 +4,6 @@ use std::borrow::Cow;
 
 use super::fields::ext_fields;
 
-/// A field of UPDATE_BROKER_CONFIG: the change is meant for the replica group, so with failover only its master may take it.
-pub(crate) const MASTER_ONLY: &str = "masterOnly";
-
 ext_fields! {
     /// UPDATE_AND_CREATE_TOPIC (17): creates a topic, or changes its settings.
     pub struct UpdateAndCreateTopic<'a> {
@@ -102,5 +99,13 @@ ext_fields! {
     /// serve it.
     pub struct ResetMasterFlushOffset {
         master_flush_offset: i64 = "masterFlushOffset",
+    }
+}
+
+ext_fields! {
+    /// Marks UPDATE_BROKER_CONFIG (25): the change is meant for the replica group, so with failover only its master may
+    /// take it. metaq only.
+    pub lenient struct MasterOnly {
+        is_set: bool = "masterOnly" if present,
     }
 }

@@ -67,3 +67,20 @@ ext_fields! {
         group_sys_flag: Option<i32> = "groupSysFlag",
     }
 }
+
+ext_fields! {
+    /// The fields that a broker adds when it forwards CONSUME_MESSAGE_DIRECTLY (309).
+    pub struct ConsumeDirectlyContext<'a> {
+        broker_name: Option<Cow<'a, str>> = "brokerName",
+        topic_sys_flag: Option<i32> = "topicSysFlag",
+        group_sys_flag: Option<i32> = "groupSysFlag",
+    }
+}
+
+ext_fields! {
+    /// What a broker reads of GET_CONSUMER_RUNNING_INFO (307) or CONSUME_MESSAGE_DIRECTLY (309) for a gRPC consumer.
+    pub lenient struct RelayedToConsumer<'a> {
+        consumer_group: Option<Cow<'a, str>> = "consumerGroup",
+        jstack_enable: bool = "jstackEnable",
+    }
+}

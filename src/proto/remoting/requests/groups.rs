@@ -37,3 +37,10 @@ ext_fields! {
         consumer_group: Cow<'a, str> = "consumerGroup",
     }
 }
+
+ext_fields! {
+    /// Marks a HEART_BEAT (34) that a broker sends for a gRPC client, which never pulls. metaq only.
+    pub lenient struct OfGrpcClient {
+        is_set: bool = "grpc",
+    }
+}

@@ -117,3 +117,11 @@ ext_fields! {
         topic: Option<Cow<'a, str>> = "topic",
     }
 }
+
+ext_fields! {
+    /// The index that QUERY_MESSAGE (12) searches. RocketMQ's tools send it from 5.4.0 on.
+    pub lenient struct QueryIndex<'a> {
+        /// `K` for keys, `U` for unique keys, `T` for tags.
+        kind: Option<Cow<'a, str>> = "indexType",
+    }
+}

@@ -24,7 +24,7 @@ ext_fields! {
 
 ext_fields! {
     /// The response to GET_KV_CONFIG (101).
-    pub struct GetKvConfigResponse<'a> {
+    pub lenient struct GetKvConfigResponse<'a> {
         value: Option<Cow<'a, str>> = "value",
     }
 }
@@ -67,10 +67,18 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The response to REGISTER_BROKER (103). Both fields are set only for a slave with a live master.
-    pub struct RegisterBrokerResponse<'a> {
+    /// The response to REGISTER_BROKER (103). The master's two addresses are set only for a slave with a live master.
+    /// The other fields are metaq's.
+    pub lenient struct RegisterBrokerResponse<'a> {
+        /// The registrant's whole table would change no route. This NameServer also reads `removedTopics`.
+        has_topic_table: bool = "hasTopicTable",
         ha_server_addr: Option<Cow<'a, str>> = "haServerAddr",
         master_addr: Option<Cow<'a, str>> = "masterAddr",
+        /// The `ip:port` that the registrant has replaced.
+        displaced: Option<Cow<'a, str>> = "displacedBrokerAddr",
+        /// The `ip:port` of the broker that holds the registrant's name and id with a newer epoch. The registration was
+        /// ignored.
+        outranked_by: Option<Cow<'a, str>> = "outrankingBrokerAddr",
     }
 }
 
@@ -194,5 +202,98 @@ ext_fields! {
     /// REGISTER_TOPIC_IN_NAMESRV (217): registers the route in the body for a topic.
     pub struct RegisterTopicInNamesrv<'a> {
         topic: Cow<'a, str> = "topic",
+    }
+}
+
+ext_fields! {
+    /// The entry that PUT_KV_CONFIG (100) or DELETE_KV_CONFIG (102) changes.
+    pub lenient struct KvKey<'a> {
+        namespace: Option<Cow<'a, str>> = "namespace",
+        key: Option<Cow<'a, str>> = "key",
+    }
+}
+
+ext_fields! {
+    /// metaq's field of GET_KVLIST_BY_NAMESPACE (219) and of its response: the table has a checksum of each namespace
+    /// instead.
+    pub lenient struct KvDigests {
+        is_set: bool = "kvDigests",
+    }
+}
+
+ext_fields! {
+    /// metaq's fields of REGISTER_BROKER (103).
+    pub lenient struct RegistrationOptions<'a> {
+        /// The body names every topic of the broker, so that others of it are gone.
+        is_complete: bool = "completeTopicTable",
+        /// The body has only the topics that have changed, and this JSON array those that are gone.
+        removed_topics: Option<Cow<'a, str>> = "removedTopics",
+        /// Controllers elect the master of this name.
+        has_failover: bool = "failover",
+        /// The id that the controllers gave this broker's group.
+        group_id: Option<u64> = "groupId",
+        /// The `host:port` that clients are to use for this broker name.
+        service_address: Option<Cow<'a, str>> = "serviceAddress",
+        /// The `host:port` at which clients of the outside port reach the registrant.
+        outside_address: Option<Cow<'a, str>> = "outsideAddress",
+    }
+}
+
+ext_fields! {
+    /// The optional fields of GET_ROUTEINFO_BY_TOPIC (105).
+    pub lenient struct RouteOptions<'a> {
+        /// Requests only the brokers of the zone `zone_name`.
+        is_by_zone: bool = "__ZONE_MODE",
+        zone_name: Option<Cow<'a, str>> = "__ZONE_NAME",
+        /// Requests the brokers' own addresses, also where a group has a service address. metaq only.
+        wants_member_addresses: bool = "memberAddresses",
+        /// A client's IP address. In place of the route, the response has `clientSide`. metaq only.
+        side_of: Option<Cow<'a, str>> = "sideOf",
+    }
+}
+
+ext_fields! {
+    /// metaq's fields of the response to GET_ROUTEINFO_BY_TOPIC (105).
+    pub lenient struct GetRouteResponse<'a> {
+        /// A JSON object with the epoch of each broker name that has automatic failover.
+        failover_epochs: Option<Cow<'a, str>> = "failoverEpochs",
+        /// The port at which the client named by `sideOf` has requested the topic's route. Absent if the NameServer
+        /// does not know.
+        client_side: Option<Cow<'a, str>> = "clientSide",
+    }
+}
+
+ext_fields! {
+    /// metaq's mark on a response to GET_ROUTEINFO_BY_TOPIC (105) or GET_BROKER_CLUSTER_INFO (106): another NameServer
+    /// may have newer data.
+    pub lenient struct MayBeStale {
+        is_set: bool = "mayBeStale" if present,
+    }
+}
+
+ext_fields! {
+    /// metaq's fields of the response to GET_NAMESRV_CONFIG (319).
+    pub lenient struct NameServerConfigResponse<'a> {
+        /// An id that one running NameServer gives at all its addresses.
+        id: Option<Cow<'a, str>> = "nameServerId",
+        /// As in [`SettingsState`](super::SettingsState).
+        in_effect: Option<Cow<'a, str>> = "inEffect",
+        /// As in [`SettingsState`](super::SettingsState).
+        pinned: Option<Cow<'a, str>> = "pinned",
+    }
+}
+
+ext_fields! {
+    /// GET_UNROUTED_BROKERS: returns the brokers that a NameServer knows of and routes no client to.
+    pub lenient struct GetUnroutedBrokers<'a> {
+        topic: Option<Cow<'a, str>> = "topic",
+    }
+}
+
+ext_fields! {
+    /// The response to GET_UNROUTED_BROKERS, if the request names a topic.
+    pub lenient struct GetUnroutedBrokersResponse<'a> {
+        /// A JSON array of the broker names that lacked the topic when they left the routes.
+        without_topic: Option<Cow<'a, str>> = "withoutTopic",
     }
 }

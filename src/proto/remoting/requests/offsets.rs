@@ -99,3 +99,22 @@ impl FieldValue<'_> for BoundaryType {
         sink.put_str(name, if *self == Self::Upper { "UPPER" } else { "LOWER" });
     }
 }
+
+ext_fields! {
+    /// metaq's fields of QUERY_CONSUMER_OFFSET (14), which a broker sends for a gRPC consumer.
+    pub lenient struct Subscribed<'a> {
+        /// The group subscribed to the topic at this time, in ms, and begins there in all queues in which it has no
+        /// offset. The handler refuses a value that is no number.
+        at: Option<Cow<'a, str>> = "subscribedAt",
+        /// How long ago the group subscribed.
+        ms_ago: Option<u64> = "subscribedMsAgo",
+    }
+}
+
+ext_fields! {
+    /// metaq's field of the requests that move or delete offsets.
+    pub lenient struct OffsetsCommand<'a> {
+        /// An id shared by all requests of one command.
+        id: Option<Cow<'a, str>> = "commandId",
+    }
+}

@@ -3,48 +3,7 @@
 use std::borrow::Cow;
 
 use super::fields::ext_fields;
-
-/// A field in the response to ACK_MESSAGE (200051): the ack had no effect. Only metaq sends it, for brokers that
-/// forward gRPC calls.
-pub(crate) const STALE_HANDLE: &str = "staleHandle";
-
-// Fields that a broker adds when it forwards gRPC calls. Apache's broker and earlier releases ignore them.
-/// The id of a push consumer. In POP_MESSAGE (200050), it makes the leases renewable. In CHANGE_MESSAGE_INVISIBLETIME
-/// (200053), it marks a renewal instead of a change. In UNREGISTER_CLIENT (35), it means that the consumer has
-/// terminated.
-pub(crate) const LEASE_HOLDER: &str = "leaseHolder";
-/// A field of POP_MESSAGE and NOTIFICATION from metaq's library: keep the order if the consumer group is orderly, as for a
-/// gRPC consumer.
-pub(crate) const ORDER_BY_GROUP: &str = "orderByGroup";
-/// In CHANGE_MESSAGE_INVISIBLETIME (200053): the message did not reach its consumer. The value is the receive's attempt
-/// id, or `-`.
-pub(crate) const UNDELIVERED: &str = "undelivered";
-/// In a renewal: the attempt id of the receive that brought the message.
-pub(crate) const ATTEMPT_ID: &str = "attemptId";
-/// In CHANGE_MESSAGE_INVISIBLETIME (200053): the message becomes a dead letter. The response repeats the field if that
-/// was done.
-pub(crate) const DEAD_LETTER: &str = "deadLetter";
-/// In HEART_BEAT (34), with `true`: the client speaks gRPC, so it never pulls.
-pub(crate) const IS_GRPC: &str = "grpc";
-/// In QUERY_CONSUMER_OFFSET (14): the group subscribed to the topic at this time, and begins there in all queues in
-/// which it has no offset.
-pub(crate) const SUBSCRIBED_AT: &str = "subscribedAt";
-/// Sent with [`SUBSCRIBED_AT`]: how long ago the group subscribed, in ms.
-pub(crate) const SUBSCRIBED_MS_AGO: &str = "subscribedMsAgo";
-/// In NOTIFICATION (200054): where a new group begins, as in POP_MESSAGE (200050).
-pub(crate) const INIT_MODE: &str = "initMode";
-
-/// In a pull, an ack or a change: the name of a lite topic, within which the offsets count.
-pub(crate) const LITE_TOPIC: &str = "liteTopic";
-/// In CHANGE_MESSAGE_INVISIBLETIME (200053), for a lite topic: the delivery does not count as an attempt.
-pub(crate) const SUSPEND: &str = "suspend";
-/// In NOTIFICATION (200054), with `true`: the request is about the lite topics of the member that [`LITE_CLIENT`]
-/// names.
-pub(crate) const IS_LITE_CONSUMER: &str = "isLiteConsumer";
-pub(crate) const LITE_CLIENT: &str = "clientId";
-/// In the response to LITE_SUBSCRIPTION_CTL (200071): the broker had no set of lite topics for the client. Only metaq
-/// sends it.
-pub(crate) const NEW_SET: &str = "newSet";
+use crate::proto::remoting::ExtSource;
 
 ext_fields! {
     /// POP_LITE_MESSAGE (200070): receives messages of lite topics. The response is that of POP_MESSAGE (200050).
@@ -147,5 +106,100 @@ ext_fields! {
         poll_time: i64 = "pollTime" or 0,
         order: bool = "order" or false,
         attempt_id: Option<Cow<'a, str>> = "attemptId",
+    }
+}
+
+ext_fields! {
+    /// metaq's fields of the responses to ACK_MESSAGE (200051) and CHANGE_MESSAGE_INVISIBLETIME (200053), for brokers
+    /// that forward gRPC calls.
+    pub lenient struct AckOutcome {
+        /// The ack had no effect.
+        is_stale: bool = "staleHandle" if present,
+        /// The message has become a dead letter, as requested.
+        is_dead_letter: bool = "deadLetter" if present,
+    }
+}
+
+ext_fields! {
+    /// The push consumer for which a broker forwards a gRPC call. In POP_MESSAGE (200050), it makes the leases
+    /// renewable. In CHANGE_MESSAGE_INVISIBLETIME (200053), it marks a renewal instead of a change. In UNREGISTER_CLIENT
+    /// (35), it means that the consumer has terminated. Apache's broker ignores it.
+    pub lenient struct LeaseHolder<'a> {
+        client_id: Option<Cow<'a, str>> = "leaseHolder",
+    }
+}
+
+ext_fields! {
+    /// The optional fields of CHANGE_MESSAGE_INVISIBLETIME (200053).
+    pub lenient struct ChangeOptions<'a> {
+        /// For a lite topic: the delivery does not count as an attempt.
+        suspends: bool = "suspend",
+        /// The message becomes a dead letter. metaq only.
+        gives_up: bool = "deadLetter" if present,
+        /// The message did not reach its consumer. The value is the receive's attempt id, or `-`. metaq only.
+        undelivered: Option<Cow<'a, str>> = "undelivered",
+        /// In a renewal: the attempt id of the receive that brought the message. metaq only.
+        attempt_id: Option<Cow<'a, str>> = "attemptId",
+    }
+}
+
+ext_fields! {
+    /// Marks POP_MESSAGE (200050) or NOTIFICATION (200054) from metaq's library: keep the order if the consumer group is
+    /// orderly, as for a gRPC consumer.
+    pub lenient struct OrderByGroup {
+        is_set: bool = "orderByGroup" if present,
+    }
+}
+
+ext_fields! {
+    /// The fields of NOTIFICATION (200054) beyond [`PopQueue`].
+    pub lenient struct NotificationOptions<'a> {
+        /// The request is about the lite topics of the member `client_id`.
+        is_lite_consumer: bool = "isLiteConsumer",
+        client_id: Option<Cow<'a, str>> = "clientId",
+        /// Where a new group starts, as in POP_MESSAGE (200050). metaq only.
+        init_mode: Option<i32> = "initMode",
+        /// When the request was made. Apache's broker counts the poll time from it.
+        born_time: Option<i64> = "bornTime",
+    }
+}
+
+ext_fields! {
+    /// The response to NOTIFICATION (200054).
+    pub lenient struct NotificationResponse {
+        has_messages: Option<bool> = "hasMsg",
+        /// The broker holds too many long polls to hold this one.
+        is_polling_full: Option<bool> = "pollingFull",
+    }
+}
+
+ext_fields! {
+    /// The response to POLLING_INFO (200055).
+    pub struct PollingInfoResponse {
+        /// The number of long polls that wait.
+        waiting: u64 = "pollingNum",
+    }
+}
+
+ext_fields! {
+    /// The response to LITE_SUBSCRIPTION_CTL (200071).
+    pub lenient struct LiteSubscriptionResponse {
+        /// The broker had no set of lite topics for the client. metaq only.
+        is_new_set: bool = "newSet" if present,
+    }
+}
+
+ext_fields! {
+    /// In a pull, a search by time, an ack or a change: the lite topic within which the offsets count.
+    pub lenient struct LiteTopicName<'a> {
+        name: Option<Cow<'a, str>> = "liteTopic",
+    }
+}
+
+impl<'a> LiteTopicName<'a> {
+    /// The lite topic that a request names. An empty name means none.
+    #[inline]
+    pub(crate) fn given(ext: impl ExtSource<'a>) -> Option<Cow<'a, str>> {
+        LiteTopicName::of(ext).name.filter(|name| !name.is_empty())
     }
 }

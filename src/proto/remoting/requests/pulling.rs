@@ -46,22 +46,25 @@ ext_fields! {
     }
 }
 
-/// Why a pull is refused with `NO_PERMISSION`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ForbiddenType {
-    /// The broker is not readable.
-    Broker = 1,
-    /// The group may not consume.
-    Group = 2,
-    /// The topic is not readable.
-    Topic = 3,
-    /// The group may not consume by broadcasting.
-    Broadcasting = 4,
-    /// The group may not consume this topic.
-    Subscription = 5,
+impl PullResponse {
+    /// A response with only the fields that clients need.
+    pub(crate) fn new(suggest_which_broker_id: i64, next_begin_offset: i64, min_offset: i64, max_offset: i64) -> Self {
+        PullResponse {
+            suggest_which_broker_id,
+            next_begin_offset,
+            min_offset,
+            max_offset,
+            offset_delta: None,
+            topic_sys_flag: None,
+            group_sys_flag: None,
+        }
+    }
 }
 
-impl ForbiddenType {
-    /// The response's ext field that holds this value.
-    pub const NAME: &'static str = "forbiddenType";
+ext_fields! {
+    /// The response to a refused pull.
+    pub struct PullRefusal {
+        /// What forbids it. 1: the broker, 2: the group, 3: the topic, 4: broadcasting, 5: the subscription.
+        forbidden_type: Option<i32> = "forbiddenType",
+    }
 }

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use super::fields::ext_fields;
+use super::fields::{LenientValue, ext_fields};
+use crate::proto::remoting::{ExtSink, Text};
 
 ext_fields! {
     /// GET_GROUP_SUMMARIES (70033): returns the members and the lag of each consumer group.
@@ -66,7 +67,6 @@ ext_fields! {
 
 ext_fields! {
     /// SKIP_MESSAGE (70050): dead-letters a group's oldest unfinished message in a queue, and moves the group past it.
-    /// The response has the field [`SKIPPED`].
     pub struct SkipMessage<'a> {
         group: Cow<'a, str> = "group",
         topic: Cow<'a, str> = "topic",
@@ -76,9 +76,6 @@ ext_fields! {
         position: i64 = "position",
     }
 }
-
-/// A field of the response to SKIP_MESSAGE: `true`, or `false` if the group was already past the message.
-pub const SKIPPED: &str = "skipped";
 
 ext_fields! {
     /// GET_LITE_TOPICS (70046): returns a parent's lite topics, and the progress of its lite groups.
@@ -119,5 +116,66 @@ ext_fields! {
         /// The number of rows to skip.
         start: Option<i32> = "groupSeq",
         rows_max: Option<i32> = "maxGroupNum",
+    }
+}
+
+ext_fields! {
+    /// The response to SKIP_MESSAGE (70050).
+    pub lenient struct SkipMessageResponse {
+        /// `false` if the group was already past the message.
+        is_skipped: Option<bool> = "skipped",
+    }
+}
+
+ext_fields! {
+    /// The response to a request with [`TopicsFrom`].
+    pub struct TopicsTotal {
+        rows: u64 = "totalTopicNum",
+    }
+}
+
+ext_fields! {
+    /// The response to a request with [`GroupsFrom`].
+    pub struct GroupsTotal {
+        rows: u64 = "totalGroupNum",
+    }
+}
+
+ext_fields! {
+    /// PROBE_PEERS (70042): makes a broker probe other servers.
+    pub lenient struct ProbePeers<'a> {
+        scope: Option<ProbeScope> = "report",
+        /// The address for [`ProbeScope::Member`].
+        member: Option<Cow<'a, str>> = "memberAddr",
+    }
+}
+
+/// The servers that PROBE_PEERS (70042) probes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProbeScope {
+    /// All servers. An unknown value means this too.
+    All,
+    /// Only the broker's master.
+    Master,
+    /// Only one member of the broker's replica group. Release 0.7.0 probes all servers instead.
+    Member,
+}
+
+impl LenientValue<'_> for Option<ProbeScope> {
+    fn pick(text: Option<Text<'_>>) -> Self {
+        Some(match &*text?.str() {
+            "master" => ProbeScope::Master,
+            "member" => ProbeScope::Member,
+            _ => ProbeScope::All,
+        })
+    }
+
+    fn put(&self, name: &'static str, sink: &mut impl ExtSink) {
+        match self {
+            Some(ProbeScope::All) => sink.put_plain(name, "all"),
+            Some(ProbeScope::Master) => sink.put_plain(name, "master"),
+            Some(ProbeScope::Member) => sink.put_plain(name, "member"),
+            None => {}
+        }
     }
 }

@@ -183,12 +183,12 @@ ext_fields! {
         queue_offset: i64 = "queueOffset",
         /// The message's unique key.
         transaction_id: Option<Cow<'a, str>> = "transactionId",
+        /// The handle with which a timer message can be recalled.
+        recall_handle: Option<Cow<'a, str>> = "recallHandle",
         region: Option<Cow<'a, str>> = "MSG_REGION",
         /// The Go client traces only if it is there and true.
         trace_on: Option<bool> = "TRACE_ON",
         batch_uniq_id: Option<Cow<'a, str>> = "batchUniqId",
-        /// The handle with which a timer message can be recalled.
-        recall_handle: Option<Cow<'a, str>> = "recallHandle",
     }
 }
 
@@ -213,6 +213,38 @@ ext_fields! {
         store_host: Cow<'a, str> = "storeHost",
         /// In ms.
         store_timestamp: i64 = "storeTimestamp",
+    }
+}
+
+ext_fields! {
+    /// The response to a refused send or recall.
+    pub struct SendRefusal<'a> {
+        region: Cow<'a, str> = "MSG_REGION",
+        /// Only for a send.
+        trace_on: Option<bool> = "TRACE_ON",
+    }
+}
+
+ext_fields! {
+    /// What the response to a send or a recall says about the message, whatever its code.
+    pub lenient struct StoredAs<'a> {
+        msg_id: Option<Cow<'a, str>> = "msgId",
+        queue_offset: Option<i64> = "queueOffset",
+    }
+}
+
+ext_fields! {
+    /// SEND_MESSAGE (10) with only the fields that it requires.
+    pub struct PlainSend<'a> {
+        producer_group: Cow<'a, str> = "producerGroup",
+        topic: Cow<'a, str> = "topic",
+        default_topic: Cow<'a, str> = "defaultTopic",
+        default_topic_queue_nums: i32 = "defaultTopicQueueNums",
+        queue_id: i32 = "queueId",
+        sys_flag: i32 = "sysFlag",
+        /// In ms.
+        born_timestamp: i64 = "bornTimestamp",
+        flag: i32 = "flag",
     }
 }
 

@@ -1,6 +1,7 @@
 //! Headers of metaq's own requests between masters and slaves.
 
 use std::borrow::Cow;
+use std::net::SocketAddr;
 
 use super::fields::ext_fields;
 
@@ -103,5 +104,52 @@ ext_fields! {
         epoch: i64 = "epoch",
         /// The end of the log at the promotion.
         end: i64 = "maxPhyOffset",
+    }
+}
+
+ext_fields! {
+    /// The optional parts of a table that is requested in pages.
+    pub lenient struct TableOptions {
+        /// For GET_ALL_CONSUMER_OFFSET (43): pages include the `accountTable`.
+        with_accounts: bool = "withAccounts" if present,
+        /// For GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201): pages include the `historyTable`.
+        with_history: bool = "withHistory" if present,
+        /// For the same request: pages leave out the groups that the broker would create by itself.
+        only_declared: bool = "onlyDeclared" if present,
+    }
+}
+
+ext_fields! {
+    /// The fields of the response to WAIT_METADATA_CHANGE (70001) beyond [`MetadataMarks`].
+    pub lenient struct MetadataNews<'a> {
+        /// The offsets that were reset or lowered at the master, as JSON. Absent if the slave knows them all.
+        rewinds: Option<Cow<'a, str>> = "rewinds",
+        /// The master has settings from SET_MESSAGE_REQUEST_MODE (pull or POP), which the slave must fetch together with
+        /// the consumer groups.
+        has_modes: bool = "hasModes" if present,
+    }
+}
+
+ext_fields! {
+    /// LEAVE_MASTER (70004): makes a slave stop following its master.
+    pub lenient struct LeaveMaster {
+        /// The old master's state version, as far as the sender knows it.
+        state_version: Option<i64> = "stateVersion",
+    }
+}
+
+ext_fields! {
+    /// CHECK_MASTER (70032): checks that a broker is the master of an epoch.
+    pub lenient struct CheckMaster {
+        epoch: Option<i32> = "epoch",
+    }
+}
+
+ext_fields! {
+    /// RELAY_OPEN: a member opens a link to its master, over which it relays one client's requests.
+    pub lenient struct RelayOpen {
+        client: Option<SocketAddr> = "clientAddr",
+        /// The relay responds to probes itself, and does not pass them on to its client.
+        takes_probes: bool = "takesProbes",
     }
 }

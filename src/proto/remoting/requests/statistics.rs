@@ -120,3 +120,18 @@ ext_fields! {
         topic: Option<Cow<'a, str>> = "topic",
     }
 }
+
+ext_fields! {
+    /// metaq's fields of the response to GET_BROKER_CONFIG (26). A NameServer sends the last two as well.
+    pub lenient struct SettingsState<'a> {
+        /// From a member with a service address: its replica group's id.
+        replica_group_id: Option<u64> = "replicaGroupId",
+        /// The broker is a member of a replica group with failover, and copies all shared settings. Release 0.7.0 copies
+        /// only the promised ones.
+        shares_settings: bool = "sharesSettings" if present,
+        /// The keys whose change would be undone, `key=source` a line.
+        pinned: Option<Cow<'a, str>> = "pinned",
+        /// The values in effect of the keys whose saved value waits for a restart, `key=value` a line.
+        in_effect: Option<Cow<'a, str>> = "inEffect",
+    }
+}

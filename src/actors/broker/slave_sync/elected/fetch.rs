@@ -19,6 +19,7 @@ use crate::proto::body::group_history::StoredGroups;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{DeletedTopics, ExpiredQueues, TopicConfigSerializeWrapper, from_slice, to_vec};
 use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
+use crate::proto::remoting::requests::CheckMaster;
 use crate::proto::remoting::{Command, own_request, request, response};
 
 /// The timeout of every request to the master. It allows for the hold time of a long poll.
@@ -125,7 +126,8 @@ impl Fetch<'_> {
         if fetched.has_tables() {
             // Check that the peer is still the same master: the connection survives a reopening of its store, and any
             // broker serves tables.
-            let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
+            let check =
+                Command::request(own_request::CHECK_MASTER).with_ext(&CheckMaster { epoch: Some(question.epoch) });
             let master: StillMaster = from_slice(&self.call(check).await?.body)?;
             ensure!(master.run == marks.run, "the master has reopened its store");
             fetched.log_end = master.log_end;

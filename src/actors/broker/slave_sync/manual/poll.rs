@@ -6,7 +6,7 @@ use crate::actors::broker::slave_sync::history::MasterConnection;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{LogProgress, take_transactions};
-use crate::broker::metadata_sync::{HAS_MODES, HOLD_MS, Marks, REWINDS, Tables};
+use crate::broker::metadata_sync::{HOLD_MS, Marks, Tables};
 use crate::env::pause_point;
 use crate::ha::group::ReplicaGroup;
 use crate::net::ConnectionHandle;
@@ -19,7 +19,7 @@ use crate::proto::body::{
     to_vec,
 };
 use crate::proto::pages::{PAGE_BYTES, Paged, Pages};
-use crate::proto::remoting::requests::{MetadataMarks, Standing};
+use crate::proto::remoting::requests::{MetadataMarks, MetadataNews, Standing};
 use crate::proto::remoting::{Command, own_request, request, response};
 
 /// The timeout of the long poll for changes. `TABLE_LIMIT` is that of a request for a table.
@@ -93,8 +93,9 @@ pub(super) async fn poll(
     let groups = pages(node, &connection, needed.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
     let mut offsets: Option<StoredOffsets> =
         pages(node, &connection, needed.offsets || needed.groups, request::GET_ALL_CONSUMER_OFFSET).await?;
-    let rewinds = answer.ext(REWINDS).and_then(|text| from_slice(text.as_bytes()).ok());
-    let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
+    let news = MetadataNews::of(&answer);
+    let rewinds = news.rewinds.and_then(|text| from_slice(text.as_bytes()).ok());
+    let modes = match marks.is_none() || news.has_modes {
         true => pages(node, &connection, needed.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
         false => Some(RequestModes::default()),
     };

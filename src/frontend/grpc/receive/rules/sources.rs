@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::Source;
 use super::request::POLL_MS_MAX;
 use crate::frontend::grpc::places::ConsumeKind;
+use crate::proto::remoting::requests::NotificationResponse;
 use crate::proto::remoting::{Command, response};
 
 /// How soon a master that has failed is asked again, and how often a waiting receive rechecks the route.
@@ -53,11 +54,12 @@ impl Notification {
 
     /// Reads another master's response to NOTIFICATION.
     pub(crate) fn of_response(answer: &Command) -> Notification {
+        let header = NotificationResponse::of(answer);
         match answer.code {
             // The receive that follows sends the client's lite subscriptions again.
             response::SUBSCRIPTION_NOT_EXIST => Notification::Messages,
-            response::SUCCESS if answer.ext("pollingFull") != Some("true") => {
-                Notification::of(answer.ext("hasMsg") == Some("true"))
+            response::SUCCESS if header.is_polling_full != Some(true) => {
+                Notification::of(header.has_messages == Some(true))
             }
             _ => Notification::Refused,
         }

@@ -15,10 +15,8 @@ use std::time::Duration;
 use self::handling::{Handling, Kind, Master};
 use self::messages::{BrokerState, ChangeCommand, ClientState, Command, Diversion, Facts, LinkState, Refusal, Verdict};
 use crate::frontend::remoting::owed::Owed;
+use crate::proto::remoting::requests::RelayOpen;
 use crate::proto::remoting::{Head, RawFrame, own_request, request, version};
-
-/// The field of RELAY_OPEN that holds the client's `ip:port`.
-pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
 
 /// The pause after a link has failed. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(25);
@@ -177,8 +175,7 @@ impl Router {
         if matches!(self.handling, Handling::Relay(_)) {
             return Err(Refusal::NotMaster);
         }
-        let client = head.ext.str(CLIENT_ADDRESS).and_then(|address| address.parse().ok());
-        let client = client.ok_or(Refusal::NoClientAddress)?;
+        let client = RelayOpen::of(&head.ext).client.ok_or(Refusal::NoClientAddress)?;
         self.peer = Peer::Relay;
         self.registration = Registration::Missing;
         self.has_needed_master = true;

@@ -59,7 +59,7 @@ fn read() -> Request {
 }
 
 fn relay_open() -> Request {
-    Request::request(own_request::RELAY_OPEN).with(CLIENT_ADDRESS, "10.0.0.9:4000")
+    Request::request(own_request::RELAY_OPEN).with("clientAddr", "10.0.0.9:4000")
 }
 
 fn parsed<T>(request: &Request, use_it: impl FnOnce(&Head<'_>, &RawFrame<'_>) -> T) -> T {
