@@ -201,6 +201,12 @@ impl Follower {
         self.report(end, now, out);
     }
 
+    /// Whether the transfer has begun.
+    #[cfg(any(test, fuzzing))]
+    pub fn is_following(&self) -> bool {
+        self.expected.is_some()
+    }
+
     /// Describes the data that was appended to `log` since the last call. All of it belongs to one epoch. Call this
     /// again until [`Taken::news`] is false.
     ///

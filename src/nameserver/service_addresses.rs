@@ -72,7 +72,8 @@ impl RouteTable {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::super::{Queues, RegisterError};
+    use super::super::Queues;
+    use super::super::registration::RegisterError;
     use super::*;
     use crate::env::{ConnectionId, Millis};
 

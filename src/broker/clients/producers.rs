@@ -149,7 +149,7 @@ impl ProducerGroups {
     }
 
     /// Picks a random member of a group.
-    #[cfg(test)]
+    #[cfg(feature = "internals")]
     pub fn pick(&self, group: &str, random: u64) -> Option<&Producer> {
         let members = self.groups.get(group)?;
         members.values().nth((random % members.len().max(1) as u64) as usize)

@@ -55,13 +55,13 @@ impl ExtList {
     }
 
     /// The number of fields.
-    #[cfg(test)]
+    #[cfg(feature = "internals")]
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
     /// Whether the list has no fields.
-    #[cfg(test)]
+    #[cfg(feature = "internals")]
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
