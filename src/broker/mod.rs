@@ -21,6 +21,7 @@ pub(crate) mod lite;
 pub mod locks;
 pub mod log_progress;
 pub mod metadata_sync;
+pub(crate) mod migration;
 pub(crate) mod modes;
 pub mod modules;
 pub(crate) mod neighbours;

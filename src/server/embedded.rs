@@ -63,6 +63,7 @@ impl Embedded {
     }
 
     async fn start_in_scope(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
+        crate::store::format::check(&*env.disk, data)?;
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();

@@ -109,6 +109,7 @@ impl Recovery {
     /// after the recovery. Returns `false` if there is no store, or its replica group is retired.
     fn add_store(&mut self, former: &Groups, place: PathBuf, root: &Path, log: &Path) -> Result<bool> {
         let env = &self.env;
+        crate::store::format::check(&*env.disk, root)?;
         super::opening::refuse_unfinished_restore(env, root)?;
         let has_config = env.disk.exists(&paths::config_dir(root));
         let has_log = env.disk.exists(log);

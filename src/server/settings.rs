@@ -8,12 +8,14 @@ use super::store_name;
 use crate::actors::failover::GroupSettings;
 use crate::config::broker::{BrokerSettings, InEffect};
 use crate::env::Env;
+use crate::store::format;
 
 /// The settings in effect, with the broker's name filled in. With failover they include the replica group's values,
 /// whose stored copy is returned too.
 pub(super) fn at_start(env: &Env, given: &BrokerSettings) -> Result<(InEffect, Option<GroupSettings>)> {
     let mut in_effect = given.in_effect().map_err(|conflict| anyhow!("settings: {conflict}"))?;
     let config = &mut in_effect.settings.config;
+    format::check(&*env.disk, Path::new(&config.store_path_root_dir))?;
     if config.broker_name.is_empty() {
         let host = env.net.own_name();
         let default = if host.is_empty() { store_name::DEFAULT } else { &host };

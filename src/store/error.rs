@@ -60,6 +60,13 @@ pub enum OpenError {
         /// Advice for the operator, which is shown as a hint.
         way_out: &'static str,
     },
+    /// A later release has written the store.
+    #[error(
+        "the store in {} has format {format}, and this release of metaq reads formats up to {}",
+        .root.display(),
+        super::format::CURRENT
+    )]
+    LaterFormat { root: PathBuf, format: u32 },
     /// An option has an invalid value.
     #[error("{what}")]
     Options { what: String },
@@ -131,6 +138,9 @@ impl OpenError {
                 Some("stop that broker, or give each broker its own storePathRootDir and storePathCommitLog")
             }
             OpenError::Unserved { way_out, .. } => Some(way_out),
+            OpenError::LaterFormat { .. } => {
+                Some("use the release that last ran on this store, or a later one; the store is unchanged")
+            }
             OpenError::LogMissing { .. } => Some(
                 "check that storePathCommitLog is right and its disk is mounted; to continue without the messages, \
                  start on a new directory with copies of only config/topics.json and config/subscriptionGroup.json",

@@ -29,6 +29,7 @@ pub mod error;
 mod expire;
 pub(crate) mod fetched;
 mod fitness;
+pub(crate) mod format;
 mod handle;
 pub(crate) mod holds;
 pub mod index;

@@ -112,6 +112,7 @@ async fn opens_whole(version: u32, ending: &str) {
     fixture.delivers_what_waited().await;
     fixture.server.stop();
 
+    assert!(stores.iter().all(|store| Path::new(store).join("format-11").exists()));
     check_stores(&stores);
     assert!(run(&["store", "parked", data]).says("only on the old master"));
     let audit = run(&["audit", &format!("{data}/history")]);

@@ -10,6 +10,7 @@ use super::members::connect_to;
 use super::route_lookup::{RouteResponse, ask_all};
 use crate::actors::state::{Elsewhere, Node, Tables};
 use crate::broker::groups::start::{clock_shift, merged, shifted};
+use crate::broker::migration::is_outdated;
 use crate::env::Millis;
 use crate::proto::body::from_slice;
 use crate::proto::body::group_history::{GroupStart, Readers};
@@ -41,11 +42,9 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
         while let Some(report) = reports.next().await {
             let Some((report, shift_ms)) = report else { continue };
             let has_offsets = report.known_topics.iter().any(|known| known == topic);
-            // The positions that follow from a start of members who choose may all be provisional.
-            found.has_offsets |=
-                has_offsets && !report.start.is_some_and(|it| it.readers == Readers::Choosing && it.is_first);
+            // A master of 0.7.0 has not migrated its starts.
             let counts =
-                |start: &GroupStart| start.readers != Readers::Broadcasting && (has_offsets || !start.needs_commits());
+                |start: &GroupStart| start.readers != Readers::Broadcasting && !is_outdated(start, has_offsets);
             if let Some(start) = report.start.filter(counts) {
                 found.start = Some(merged(found.start, shifted(start, shift_ms)));
             }
@@ -65,7 +64,7 @@ pub(crate) async fn clock_shift_of(node: &Node, master: &str) -> Option<i64> {
 }
 
 /// Fetches a consumer group's report from `master`, with that master's [`clock_shift`]. Apache's brokers refuse the
-/// request, and earlier releases omit the group's start time.
+/// request.
 async fn report_at(node: &Node, master: &str, group: &str, topic: &str) -> Option<(GroupReport, i64)> {
     let header = GetGroupReport { group: group.into(), topic: Some(topic.into()), settings_only: Some(true) };
     let command = Command::request(own_request::GET_GROUP_REPORT).with_ext(&header);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Tables;
+use crate::broker::migration::migrate;
 use crate::broker::offsets::{First, TakeOver, is_accounted};
 use crate::broker::topics::TopicView;
 use crate::broker::{Effect, QueueKey};
@@ -24,8 +25,6 @@ impl Tables {
     /// lacks. Returns whether the offsets have to be saved before it stores a message.
     pub(crate) fn take_over_groups(&self, store: &Store, may_reuse: bool, may_lack_retries: bool) -> bool {
         let may_reuse = may_reuse && !self.node.env.canary(Canary::ReusedOffsetsTrusted);
-        let mut effects = Vec::new();
-        self.begin_in_created_topics(store, None, &mut effects);
         let mut broadcasting = BTreeSet::new();
         let mut begun = BTreeSet::new();
         for (group, topic, start) in self.groups().starts() {
@@ -35,6 +34,9 @@ impl Tables {
             begun.insert((Arc::clone(group), topic.to_owned()));
             begun.insert((Arc::clone(group), retry_topic(group)));
         }
+        // A group whose start the migration removes is in `begun`, since it may still hold reused offsets.
+        migrate(&mut self.groups(), &self.offsets());
+        self.begin_in_created_topics(store, None, &mut Vec::new());
         let mut offsets = self.offsets();
         for group in offsets.groups() {
             begun.extend(offsets.topics_of(group).map(|topic| (Arc::clone(group), topic.to_string())));
@@ -87,12 +89,10 @@ impl Tables {
         let mut offsets = self.offsets();
         for (group, start) in groups.awaiting(topic) {
             let broadcasts = start.readers == Readers::Broadcasting;
-            // Release 0.6.0 has led a broadcasting group back under this name.
-            let was_led = broadcasts && offsets.offsets(&format!("{group}@broadcast"), topic).next().is_some();
             for queue in (0..view.read_queues()).map(|id| QueueKey::new(Arc::clone(view.name()), id)) {
                 let origin = store.hold_origin(topic, queue.queue_id);
                 // The old end may be lost, or the members may have read another master's log beyond it.
-                if start.deletion.is_some_and(|deletion| deletion.is_outlived) && is_accounted(group) && !was_led {
+                if start.deletion.is_some_and(|deletion| deletion.is_outlived) && is_accounted(group) {
                     offsets.begin_anew((group, &queue), origin, broadcasts, self.node.now(), self.node.wall());
                 }
                 if !broadcasts {

@@ -136,6 +136,11 @@ impl GroupTable {
         Some(StartChange { group: group.to_owned(), topic: topic.to_owned(), start: self.start_of(group, topic) })
     }
 
+    /// Sets or removes a start in any role, without asking for a save.
+    pub(crate) fn replace_start(&mut self, group: &str, topic: &str, start: Option<GroupStart>) {
+        self.changes += u64::from(self.put_start(group, topic, start));
+    }
+
     /// Sets or removes one start, and returns whether that has changed it.
     pub(super) fn put_start(&mut self, group: &str, topic: &str, start: Option<GroupStart>) -> bool {
         let Some(name) = self.groups.get(group).map(|view| Arc::clone(&view.name)) else { return false };

@@ -192,6 +192,7 @@ pub fn broker(mut args: BrokerArgs) -> Result<ExitCode> {
         settings.pins.0.add("--listen", &settings::LISTEN_KEYS);
     }
     config.check_ports().map_err(UsageError)?;
+    crate::store::format::check(&*real::env().disk, Path::new(&config.store_path_root_dir))?;
     if args.print {
         let in_effect = preview_settings(&real::env(), &settings)?;
         print_settings(&in_effect.settings.to_properties(), &in_effect.warnings);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::pin::pin;
 use std::process::ExitCode;
 
@@ -38,6 +39,7 @@ use crate::env::{Env, Listener, real};
 use crate::http::{Host, Http};
 use crate::server::node::start_nameserver;
 use crate::server::{BrokerHandle, check_history, preview_settings, share_with_nameserver};
+use crate::store::format;
 
 /// Runs `metaq up`.
 pub fn up(mut args: Given<UpArgs>) -> Result<ExitCode> {
@@ -52,6 +54,7 @@ pub fn up(mut args: Given<UpArgs>) -> Result<ExitCode> {
     }
     // The temporary folder has to outlive the servers and their threads.
     let temporary = &temporary::apply(&mut args)?;
+    format::check(&*real::env().disk, &args.data)?;
     let OfNameServer { settings: mut of_nameserver, mut pins, .. } =
         settings::nameserver_in(&args.data, args.peers.peers.as_deref(), &args.set)?;
     if let Some(name) = args.standby.clone() {
@@ -98,6 +101,7 @@ pub fn up(mut args: Given<UpArgs>) -> Result<ExitCode> {
         let other_ports =
             Vec::from_iter(args.grpc.apply(&mut configs[0].config)?.into_iter().chain([nameserver_address]));
         for settings in &configs {
+            format::check(&*env.disk, Path::new(&settings.config.store_path_root_dir))?;
             refuse_open_ports(
                 settings,
                 broker_address,

@@ -26,6 +26,7 @@ use crate::store::deleted_topics::{DeletedTopics, Ends};
 use crate::store::dispatcher::Dispatcher;
 use crate::store::error::OpenError;
 use crate::store::fetched::Fetched;
+use crate::store::format;
 use crate::store::handle::{Counters, Store};
 use crate::store::index::IndexService;
 use crate::store::lite::{self, Lite};
@@ -81,6 +82,7 @@ pub(crate) async fn admit(env: &Env, options: StoreOptions, owner: LogOwner) -> 
     check_options(&options)?;
     let mut locks = Locks::default();
     locks.take_existing(&*env.disk, &options)?;
+    format::check(&*env.disk, &options.root)?;
     admission::check(&env.disk, &options, owner)?;
     make_directories(env, &options).await?;
     locks.take_root(&*env.disk, &options.root)?;
@@ -282,12 +284,13 @@ async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenE
     Ok(())
 }
 
-/// Durably creates the `abort` marker, before recovery changes anything. If it already existed, the last exit was
-/// unclean.
+/// Durably creates the `abort` marker and records the format, before recovery changes anything. If the marker already
+/// existed, the last exit was unclean.
 async fn mark_open(env: &Env, root: &Path) -> Result<Exit, OpenError> {
     let abort = paths::abort(root);
     let exit = if env.disk.exists(&abort) { Exit::Unclean } else { Exit::Clean };
     env.disk.open(&abort, OpenMode::CreateOrOpen).map_err(OpenError::io("make", &abort))?;
+    format::record(&*env.disk, root)?;
     env.disk.sync_dir(root).await.map_err(OpenError::io("sync", root))?;
     Ok(exit)
 }

@@ -78,7 +78,7 @@ async fn filled() -> TempDir {
 /// The same without the files that only metaq writes.
 async fn apaches() -> TempDir {
     let root = filled().await;
-    let own = ["queueTable", "deleted", "epoch", "queueLocks.json", "replicaGroup.json"];
+    let own = ["queueTable", "deleted", "epoch", "format-", "queueLocks.json", "replicaGroup.json"];
     for path in contents(root.path()).into_keys() {
         if own.iter().any(|name| path.file_name().unwrap().to_string_lossy().starts_with(name)) {
             fs::remove_file(path).unwrap();

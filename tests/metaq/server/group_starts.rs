@@ -548,6 +548,28 @@ async fn a_deletion_of_idle_groups_spares_one_that_any_master_sees() {
     assert!(listed.contains("runs") && !listed.contains("left"), "{listed}");
 }
 
+/// Stores the start of a group that chooses its first offsets and has no position, as format 9 did.
+fn put_start_of_version_9(root: &std::path::Path, group: &str) {
+    let file = root.join("config/subscriptionGroup.json");
+    let mut groups: serde_json::Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let start = serde_json::json!({ "time": 1, "logEnd": 0, "withYoung": true, "readers": "choosing" });
+    groups["historyTable"][group] = serde_json::json!({ "starts": { "Orders": start } });
+    std::fs::write(file, groups.to_string()).unwrap();
+}
+
+#[tokio::test]
+async fn a_group_of_version_9_that_never_committed_goes_on_where_it_pulls() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..5).await;
+    client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+
+    let broker = broker.restarted_after(async |_, root| put_start_of_version_9(root, "cg")).await;
+    let client = broker.client().await;
+    client.join_as(pull("cg"), 1).await;
+    assert_eq!(served_at(&client, "cg", 5).await, 5, "the old start would lead it back to 0");
+}
+
 #[test]
 fn version_9_opens_with_its_starts_and_idle_times() {
     let folder = crate::released::unpack("9/starts.tar.gz");

@@ -19,9 +19,9 @@ use crate::cli::support::output::{say, tell};
 use crate::env::real::process::owner;
 use crate::env::{Disk, real};
 use crate::proto::message::DelayLevels;
-use crate::store::OpenError;
 use crate::store::check::{CheckOptions, CheckReport, Severity, check_store};
 use crate::store::recovery::unserved;
+use crate::store::{OpenError, format};
 
 /// Arguments of `metaq store`.
 #[derive(Debug, Args)]
@@ -103,6 +103,7 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
         Some(directory) => directory,
         None => file.root()?,
     };
+    format::check(&*disk, directory)?;
     let unsaved_levels = file.delay_levels().map(str::to_owned);
     if let Err(error) = file.add_saved(&env, directory, args.config.is_some()) {
         tell!("warning: the settings that are saved in the store are left out: {error:#}");

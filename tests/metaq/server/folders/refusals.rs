@@ -190,3 +190,29 @@ async fn queues_with_extensions_get_their_tags_from_the_log() {
     start(root.path(), "").await.0.stop(LIMIT).await.unwrap();
     assert_eq!(fs::read(&path).unwrap(), plain);
 }
+
+#[tokio::test]
+async fn a_store_of_a_later_format_is_refused_by_name_and_left_as_it_is() {
+    let root = filled().await;
+    let topics = fs::read(root.path().join("config/topics.json")).unwrap();
+    put(root.path(), "format-100", b"");
+    // A later format may change any file.
+    put(root.path(), "config/topics.json", b"unreadable");
+    let _ = fs::remove_file(root.path().join("config/topics.json.bak"));
+    let named = "has format 100, and this release of metaq reads formats up to 11";
+    let why = refusal(root.path(), "").await;
+    assert!(why.contains(named) && why.contains("use the release that last ran"), "{why}");
+
+    let before = contents(root.path());
+    let data = root.path().to_str().unwrap();
+    let up = ["up", "--data", data, "--nameserver", "127.0.0.1:0", "--broker", "127.0.0.1:0"];
+    for line in [&up[..], &["up", "--data", data, "-p"], &["store", "check", data]] {
+        let outcome = run(line);
+        assert!(outcome.code == Some(1) && outcome.says(named), "{outcome:?}");
+    }
+    assert!(contents(root.path()) == before, "a command has changed the store");
+
+    fs::remove_file(root.path().join("format-100")).unwrap();
+    put(root.path(), "config/topics.json", topics);
+    assert_whole(root.path()).await;
+}

@@ -41,6 +41,25 @@ fn a_store_that_cannot_be_made_locked_and_marked_is_refused() {
 }
 
 #[test]
+fn a_store_records_its_format_durably_or_as_soon_as_its_disk_has_room() {
+    let mut folder = Folder::closed_with(3);
+    folder.remove("format-11");
+    assert_refused(&folder, &[(Open, "format-11", 1)]);
+
+    folder.fail(Open, "format-11", 1, StorageFull);
+    now(folder.open().close());
+    assert!(!folder.exists("format-11"));
+    drop(folder.open());
+    folder.cut_power();
+    assert!(folder.exists("format-11"));
+
+    folder.put("format-12", b"");
+    let before = folder.files("");
+    assert!(matches!(folder.try_open(), Err(OpenError::LaterFormat { format: 12, .. })));
+    assert!(folder.files("") == before);
+}
+
+#[test]
 fn a_store_whose_repair_fails_is_refused() {
     let closed = Folder::closed_with(10);
     let spare = &segment(2);
