@@ -87,14 +87,16 @@ pub(super) fn text(UserLimits { send_rate, connections, topics }: UserLimits) ->
     Some(Vec::from_iter(parts.into_iter().flatten()).join(", ")).filter(|text| !text.is_empty())
 }
 
-/// Checks that the master has stored a user's limits. Apache's brokers, and metaq's before 0.4.0, silently drop them.
+/// Checks that the master has stored a user's limits. Apache's brokers silently drop them.
 pub(super) async fn confirm(cluster: &Cluster, master: &str, user: &str, asked: UserLimits) -> Result<()> {
     if UserLimits::default().changed_by(asked).is_ok_and(|set| set.is_empty()) {
         return Ok(());
     }
     let (users, _) = cluster.admin.users_at(master).await?;
     if users.iter().any(|it| it.username.as_deref() == Some(user) && it.limits.is_empty()) {
-        Err(Failure::refused(format!("{master} does not support limits for users")).hint("upgrade it").into())
+        Err(Failure::refused(format!("{master} does not support limits for users"))
+            .hint("that needs a broker of metaq")
+            .into())
     } else {
         Ok(())
     }

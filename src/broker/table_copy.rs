@@ -54,12 +54,12 @@ pub(crate) struct TableChangeRequest {
     pub seen: Option<TableMarks>,
     /// How long the master delays a response that would report only new offsets or delay progress.
     pub rest_ms: u64,
-    /// The digest of the slave's copy of the clients' subscriptions. Older releases copy none.
+    /// The digest of the slave's copy of the clients' subscriptions.
     pub subscriptions: Option<u32>,
-    /// The slave takes a group's changed starts without its whole entry. Older releases do not.
+    /// Always true. Without it, a master of 0.7.0 sends a group's whole entry for each changed start.
     #[serde(default)]
     pub takes_starts: bool,
-    /// The [`Commits::count`] that the slave has saved. Standbys and older releases take no commits.
+    /// The [`Commits::count`] that the slave has saved. Standbys and slaves of 0.7.0 take no commits.
     pub commits: Option<u64>,
 }
 
@@ -137,25 +137,24 @@ pub(crate) struct TableChanges {
     /// With `groups`: the starts that have changed.
     #[serde(default)]
     pub starts: Vec<StartChange>,
-    /// Present if the slave has asked for commits. Older releases send none.
+    /// Present if the slave has asked for commits. A master of 0.7.0 sends none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits: Option<Commits>,
-    /// Whether the master's `brokerPermission` allows writes. Older releases do not send it.
-    pub writable: Option<bool>,
+    /// Whether the master's `brokerPermission` allows writes.
+    pub writable: bool,
     /// Whether the master's `brokerPermission` forbids reads.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unreadable: bool,
     /// The master's `unfinishedRetirement` setting, which is set while a `metaq broker retire` has closed the replica
-    /// group to sends. Older releases do not send it.
-    pub retirement: Option<String>,
-    /// Those settings for the whole replica group that an operator's requests have changed at runtime. Older releases
-    /// do not send them.
-    pub group_settings: Option<Values>,
-    /// The master's values of all settings that affect its guarantees to clients. Older releases send none.
+    /// group to sends.
+    pub retirement: String,
+    /// Those settings for the whole replica group that an operator's requests have changed at runtime.
+    pub group_settings: Values,
+    /// The master's values of all settings that affect its guarantees to clients.
     #[serde(default)]
     pub promises: Values,
-    /// The size of the master's segments. Older releases do not send it.
-    pub segment_size: Option<u64>,
+    /// The size of the master's segments.
+    pub segment_size: u64,
     /// The clients' subscriptions, if the slave's copy differs.
     pub subscriptions: Option<Vec<CopiedSubscription>>,
     /// For a standby: the master's wall-clock time and then its confirmed position, before it read any table.

@@ -17,8 +17,8 @@ pub(crate) type Values = BTreeMap<String, String>;
 pub(crate) enum Promise {
     /// A smaller number is weaker.
     AtLeast,
-    /// A smaller number is weaker, with the old value capped at this bound. Apache's brokers and earlier releases
-    /// report values above it.
+    /// A smaller number is weaker, with the old value capped at this bound. Apache's brokers report values
+    /// above it.
     UpTo(i64),
     /// Leaving this value is weaker.
     Keeps(&'static str),

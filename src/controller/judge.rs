@@ -447,7 +447,6 @@ impl Judge {
         let step = match wish {
             Wish::Probe => return Ok(None),
             Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
-            // A master of release 0.4.0 reports in one request all the missed metadata changes that it has now applied.
             // There can be one more than the limit: the pending change that stands for all ACL users.
             Wish::Served(served) if served.len() > SHARED_PENDING_CHANGES_MAX + 1 => {
                 return because("too many pending changes");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use hyper::{HeaderMap, StatusCode};
+use hyper::StatusCode;
 
 use super::probes_failover::{add_controller, controller_failure};
 use super::reply::{Problem, Reply, reply};
@@ -45,10 +45,9 @@ pub(super) async fn readiness(site: &Arc<Site>, query: Option<&str>) -> Result<R
     run_serially(site, |site| verdict(failure(site))).await
 }
 
-/// Whether a request for `/masterz` is a load balancer's health check, which is marked with `?balancer`. The HAProxy
-/// configurations shipped up to 0.6.0 lack that mark, but unlike any HTTP client they send no header.
-pub(super) fn is_balancer_check(query: Option<&str>, headers: &HeaderMap) -> bool {
-    headers.is_empty() || query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
+/// Whether a request for `/masterz` is a load balancer's health check, which is marked with `?balancer`.
+pub(super) fn is_balancer_check(query: Option<&str>) -> bool {
+    query.is_some_and(|query| query.split('&').any(|word| word == "balancer"))
 }
 
 /// `/masterz`: passes only if this process serves as the master of `?broker=NAME`, of any replica group with `?any`, or
@@ -201,17 +200,13 @@ fn add_process(report: &mut Report, site: &Site) {
 
 #[cfg(test)]
 mod tests {
-    use hyper::header::{HOST, HeaderValue};
-
     use super::*;
 
     #[test]
     fn a_script_that_looks_for_the_master_is_no_balancer() {
-        let of_client = HeaderMap::from_iter([(HOST, HeaderValue::from_static("a:5557"))]);
         for query in [None, Some("any"), Some("broker=balancer")] {
-            assert!(!is_balancer_check(query, &of_client), "{query:?}");
-            assert!(is_balancer_check(query, &HeaderMap::new()), "the released HAProxy files");
+            assert!(!is_balancer_check(query), "{query:?}");
         }
-        assert!(is_balancer_check(Some("broker=broker-b&balancer"), &of_client));
+        assert!(is_balancer_check(Some("broker=broker-b&balancer")));
     }
 }

@@ -65,7 +65,7 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
         "/healthz" => Ok(probes::liveness(site).await),
         "/readyz" => probes::readiness(site, query).await,
         "/masterz" => {
-            let balancer = probes::is_balancer_check(query, request.headers()).then(|| peer.remote.ip());
+            let balancer = probes::is_balancer_check(query).then(|| peer.remote.ip());
             Ok(probes::mastership(site, balancer, query).await)
         }
         _ => {

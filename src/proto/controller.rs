@@ -226,14 +226,14 @@ pub enum Fitness {
     Fit,
     /// The member's disk is just below the limit of forced cleaning.
     Tight,
-    /// The member's clock differs from those of most controllers. Releases before 0.4.0 take this for `Refusing`.
+    /// The member's clock differs from those of most controllers.
     WrongClock,
     /// As the master, the member has held up sends with its fsyncs. Release 0.7.0 takes this for `Refusing`.
     SlowDisk,
     /// The member's disk is above the limit of forced cleaning: as the master, it deletes messages before they expire.
     Full,
     /// The member's certificate is not valid now, or the other members refuse it, so no peer that verifies it can
-    /// connect. Releases before 0.7.0 take this for `Refusing`.
+    /// connect.
     InvalidCertificate,
     /// The member refuses writes, or is about to. A value of a later release counts as this.
     #[serde(other)]

@@ -6,8 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The most pending changes in one request. Each replica group has room for this many, and under release 0.4.0 for no
-/// more.
+/// The most pending changes in one request. Each replica group has room for this many.
 pub(crate) const PENDING_CHANGES_MAX: usize = 256;
 /// A replica group may exceed [`PENDING_CHANGES_MAX`] while the total of all groups stays within this limit. Each save
 /// rewrites the controller's whole state.
@@ -75,9 +74,6 @@ impl Edit {
 }
 
 /// The fields of a topic that an [`Edit::Update`] has left alone. A replica group keeps its own values of these.
-///
-/// Release 0.4.0 drops this from what it reads, and the topic is then copied whole. So no decision of the controllers may
-/// depend on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct KeptFields {

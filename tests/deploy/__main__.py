@@ -11,7 +11,7 @@ from harness.report import Report
 from production.folder import in_folder
 
 from . import (
-    chart_move,
+    chart_node_ports,
     chart_own_secret,
     chart_pod_down,
     chart_recover,
@@ -37,7 +37,7 @@ CASES = {
         "values": chart_values.case,
         "secure": chart_secure.case,
         "own-secret": chart_own_secret.case,
-        "move": chart_move.case,
+        "node-ports": chart_node_ports.case,
         "pod-down": chart_pod_down.case,
         "rollback": chart_rollback.case,
         "recover": chart_recover.case,

@@ -157,17 +157,7 @@ def switch_strategy(api: ControlPlane, helm: str) -> None:
         expect_strategy(api, release, strategy)
 
 
-def hold_pods(api: ControlPlane, directory: Path, commit: str) -> None:
-    """With the flag of the upgrade's checks. The StatefulSets of 0.5.0 and 0.6.0 have fields that no apply has set."""
-    release = f"held-{commit}"
-    api.helm("install", release, released_chart(directory, commit))
-    for strategy, flags in (("OnDelete", ["--server-side=false"]), ("RollingUpdate", []), ("OnDelete", [])):
-        api.helm("upgrade", release, CHART, OPEN, f"--set=updateStrategy={strategy}", *flags)
-        expect_strategy(api, release, strategy)
-
-
 def hold_upgraded_pods(api: ControlPlane, directory: Path) -> None:
-    """After one upgrade to this chart, the flag is not needed."""
     api.helm("install", "upgraded", released_chart(directory))
     for strategy in ("RollingUpdate", "OnDelete"):
         api.helm("upgrade", "upgraded", CHART, OPEN, f"--set=updateStrategy={strategy}")
@@ -207,7 +197,5 @@ def case(stack: contextlib.ExitStack, binary: Path, directory: Path) -> Checks:
         ("rollbacks-keep-secrets-with-helm-3", partial(roll_back_secrets, api, directory, OLD_HELM)),
         ("strategy-switches", partial(switch_strategy, api, HELM)),
         ("strategy-switches-with-helm-3", partial(switch_strategy, api, OLD_HELM)),
-        ("chart-of-0.5.0-goes-to-on-delete", partial(hold_pods, api, directory, "1754328c")),
-        ("chart-of-0.6.0-goes-to-on-delete", partial(hold_pods, api, directory, "27b8d268")),
         ("upgraded-chart-goes-to-on-delete", partial(hold_upgraded_pods, api, directory)),
     ]

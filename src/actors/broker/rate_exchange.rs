@@ -85,7 +85,7 @@ impl Other {
         let Ok(answer) = self.remote.call(request, LIMIT).await else { return };
         let theirs = match answer.code {
             response::SUCCESS => from_slice(&answer.body).ok(),
-            // Apache's brokers and older releases know no rates, and so need no share.
+            // Apache's brokers know no rates, and so need no share.
             response::REQUEST_CODE_NOT_SUPPORTED => {
                 Some(Demands { broker_name: self.name.clone(), broker_id: self.id, groups: BTreeMap::new() })
             }

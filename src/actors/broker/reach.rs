@@ -36,7 +36,7 @@ pub(crate) async fn accepts(env: &Env, address: &str) -> bool {
     matches!(env.clock.timeout(REACH_LIMIT, env.connect_plain(address)).await, Some(Ok(_)))
 }
 
-/// Sends [`TEST_BYTES`] over a new connection. The other server sends them back, unless it is of 0.6.0 or older.
+/// Sends [`TEST_BYTES`] over a new connection. A server of metaq sends them back.
 pub(crate) async fn exchange(env: &Env, address: &str) -> Exchange {
     let until = env.clock.monotonic() + REACH_LIMIT;
     let connection = match connect(env, address, Arc::new(NoRequests), REACH_LIMIT).await {

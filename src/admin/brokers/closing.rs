@@ -11,7 +11,7 @@ use crate::proto::remoting::request;
 /// responds once its in-sync set has saved that line.
 pub(super) async fn close(cluster: &Cluster, name: &str, line: &str) -> Result<()> {
     if !record(cluster, name, line).await? {
-        note!(cluster, "warning: {name} is Apache's or of a release before 0.5.0, so it takes sends until it stops");
+        note!(cluster, "warning: {name} is Apache's, so it takes sends until it stops");
     }
     Ok(())
 }

@@ -54,9 +54,7 @@ async fn idle_groups(cluster: &Cluster, for_ms: i64, names: &NameRange<'_>) -> R
         for summary in answer.rows.into_iter().filter(|it| !is_system_group(&it.group)) {
             if summary.idle_ms.is_none() {
                 let failure = Failure::refused(format!("{broker} does not tell when its groups were last used"));
-                return Err(failure
-                    .hint("that needs a master of metaq 0.6.0 or later; nothing more was deleted")
-                    .into());
+                return Err(failure.hint("that needs a master of metaq; nothing more was deleted").into());
             }
             groups.entry(summary.group.clone()).or_default().push(summary);
         }

@@ -21,10 +21,7 @@ impl Retries {
     pub(in crate::admin) fn in_reports<'a>(reports: impl IntoIterator<Item = &'a GroupReport>) -> Retries {
         let mut retries = Retries::default();
         for report in reports {
-            // An older broker counts failed POP messages in the same number.
-            let receives = report.topics.iter().flat_map(|topic| &topic.queues).any(|queue| queue.is_shared);
-            let of_older = if receives { None } else { report.retries_waiting };
-            retries.delayed += report.retries_delayed.or(of_older).unwrap_or(0);
+            retries.delayed += report.retries_delayed.unwrap_or(0);
             let retry_topics = report.topics.iter().filter(|topic| is_retry_topic(&topic.topic));
             retries.due += retry_topics.flat_map(|topic| &topic.queues).map(|queue| queue.lag()).sum::<i64>();
         }

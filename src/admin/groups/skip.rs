@@ -231,7 +231,7 @@ fn refuse_broadcasting(cluster: &Cluster, group: &str) -> Failure {
 }
 
 fn refuse_broker(broker: &str) -> Failure {
-    Failure::refused(format!("{broker} cannot skip a message: it is Apache's broker, or metaq before 0.7.0"))
+    Failure::refused(format!("{broker} cannot skip a message: it is Apache's broker"))
         .hint("`metaq group reset` moves a group past a message, without a dead letter")
 }
 

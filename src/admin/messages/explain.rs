@@ -74,9 +74,7 @@ pub async fn explain(cluster: Cluster, args: ExplainMessage) -> Result<Vec<Messa
     let ask = |broker| cluster.admin.message_states(broker, topic, &lookup.key, lookup.position_at(broker));
     let answers = cluster.ask(&brokers, ask).await;
     if let Some((broker, _)) = answers.iter().find(|(_, answer)| is_unknown(answer)) {
-        return Err(
-            Failure::refused(format!("{broker} cannot explain messages: that needs metaq 0.4.0 or later")).into()
-        );
+        return Err(Failure::refused(format!("{broker} cannot explain messages: that needs a broker of metaq")).into());
     }
     let mut silent = Vec::from_iter(cluster.admin.lost_brokers().await);
     let mut all = Vec::new();

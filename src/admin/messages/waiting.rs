@@ -94,10 +94,9 @@ async fn each_page(
     for _ in 0..PAGES_MAX {
         let page = cluster.admin.waiting_messages(broker, topic, after.as_deref()).await;
         if is_unknown(&page) {
-            return Err(Failure::refused(format!(
-                "{name} cannot list waiting messages: that needs metaq 0.4.0 or later"
-            ))
-            .into());
+            return Err(
+                Failure::refused(format!("{name} cannot list waiting messages: that needs a broker of metaq")).into()
+            );
         }
         let page = of_broker(name, page)?;
         after = page.next;

@@ -160,8 +160,8 @@ async fn fix(cluster: &Cluster, topic: &str, queues: KeyQueues) -> Result<()> {
     Ok(())
 }
 
-/// Sets or removes each topic's key queues at all brokers that have the topic. Apache's brokers and older releases
-/// refuse key queues, and are skipped.
+/// Sets or removes each topic's key queues at all brokers that have the topic. Apache's brokers refuse key queues,
+/// and are skipped.
 pub async fn store_lists(cluster: &Cluster, lists: BTreeMap<String, Option<KeyQueues>>) -> Result<()> {
     let edit = |topic: &TopicConfig| {
         let list = lists[&topic.topic_name].as_ref();

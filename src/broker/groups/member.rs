@@ -9,15 +9,13 @@ use crate::broker::table_copy::Delta;
 use crate::proto::body::group_history::{GroupEntry, StartChange, StoredGroups};
 
 impl GroupTable {
-    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many. A slave
-    /// of release 0.6.0 does not set `takes_starts`, and gets a changed start with its group's whole entry.
-    pub(crate) fn delta(&self, seen: u64, takes_starts: bool) -> Option<(Delta<GroupEntry>, Vec<StartChange>)> {
+    /// The changes after change number `seen`, for a slave; `None` if they are not all remembered, or too many.
+    pub(crate) fn delta(&self, seen: u64) -> Option<(Delta<GroupEntry>, Vec<StartChange>)> {
         let mut rows = BTreeSet::new();
         let mut starts = Vec::new();
         for name in self.recent.since(seen)? {
             match self.start_change(name) {
-                Some(change) if takes_starts => starts.push(change),
-                Some(change) => _ = rows.insert(Arc::from(change.group)),
+                Some(change) => starts.push(change),
                 None => _ = rows.insert(Arc::clone(name)),
             }
         }

@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn large_stored_groups_reach_a_slave_in_pages_that_fit_a_frame() {
         let master = table(["shop1", "shop2", "shop3"].map(|name| group(name, 6 << 20)));
-        assert!(master.delta(0, true).is_none());
+        assert!(master.delta(0).is_none());
         let mut copy = StoredGroups { data_version: master.version(), ..StoredGroups::default() };
         let mut after = None;
         loop {

@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_start_reaches_a_slave_alone_and_an_older_one_with_its_row() {
+    fn a_new_start_reaches_a_slave_without_its_groups_row() {
         let out = &mut Vec::new();
         let mut master = table_with(&["a", "b"], 9);
         let seen = master.recent_changes().count();
@@ -220,14 +220,12 @@ mod tests {
         master.begin("g", "c", start(), 9, out);
         assert!(master.changes() > before, "slaves are told of it");
 
-        for (takes_starts, rows, starts) in [(true, 0, 2), (false, 1, 0)] {
-            let (delta, changes) = master.delta(seen, takes_starts).unwrap();
-            assert_eq!((delta.put.len(), changes.len()), (rows, starts));
-            let mut slave = table_with(&["a", "b"], 9).with_role(Role::slave(1));
-            slave.mirror(delta, changes, out);
-            slave.forget_start("g", "b", out);
-            assert_eq!(slave.stored(), master.stored());
-        }
+        let (delta, changes) = master.delta(seen).unwrap();
+        assert_eq!((delta.put.len(), changes.len()), (0, 2));
+        let mut slave = table_with(&["a", "b"], 9).with_role(Role::slave(1));
+        slave.mirror(delta, changes, out);
+        slave.forget_start("g", "b", out);
+        assert_eq!(slave.stored(), master.stored());
     }
 
     #[test]

@@ -137,7 +137,7 @@ impl OffsetTable {
     /// A page of the snapshot, of about `bytes`, after the key `after`. Also returns the key to continue after, unless
     /// it is the last page; see [`pages`](crate::proto::pages). A page has no `group_topic_map`.
     ///
-    /// Without the accounts, provisional positions are left out: a slave of release 0.6.0 would take them for commits.
+    /// Without the accounts, provisional positions are left out: Apache's slave would take them for commits.
     pub(crate) fn page(
         &mut self,
         after: Option<&str>,

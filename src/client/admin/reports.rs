@@ -54,7 +54,7 @@ impl Admin {
         self.group_summaries_in(broker, &NameRange::ALL).await
     }
 
-    /// The summaries of the groups in a range of names. Older brokers return those of all groups.
+    /// The summaries of the groups in a range of names. Apache's brokers return those of all groups.
     pub(crate) async fn group_summaries_in(
         &self,
         broker: &BrokerData,
@@ -105,8 +105,7 @@ impl Admin {
         if is_unsupported(&own) {
             return Ok(Vec::new());
         }
-        let found = read_body::<MinuteSamples>(&own?)?;
-        Ok(if found.topic.as_deref() == topic { found.samples } else { Vec::new() })
+        Ok(read_body::<MinuteSamples>(&own?)?.samples)
     }
 
     /// Fetches a group's report with only its settings, the topics in which it has offsets, and the last refusal.

@@ -37,7 +37,7 @@ pub(crate) struct QueueEntries {
 /// A NameServer's id and its warning, if it has one, from the response to GET_NAMESRV_CONFIG.
 #[derive(Default)]
 pub(crate) struct NameServerStatus {
-    /// Identifies the NameServer at any of its addresses. Apache's NameServers and those before 0.5.0 have no id.
+    /// Identifies the NameServer at any of its addresses. Apache's NameServers have no id.
     pub id: Option<String>,
     pub warning: Option<String>,
 }
@@ -130,7 +130,7 @@ impl Admin {
         }
     }
 
-    /// A checksum of each namespace that has keys. `None` from Apache's NameServers and older releases.
+    /// A checksum of each namespace that has keys. `None` from Apache's NameServers.
     pub(crate) async fn kv_digests_at(&self, address: &str) -> Result<Option<BTreeMap<String, String>>, Error> {
         let header = GetKvListByNamespace { namespace: "".into() };
         let command =

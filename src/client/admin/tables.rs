@@ -79,7 +79,7 @@ impl Admin {
         Ok(())
     }
 
-    /// Sends a bulk deletion. Returns `false` if the entries must be deleted one by one: older brokers do not know
+    /// Sends a bulk deletion. Returns `false` if the entries must be deleted one by one: Apache's brokers do not know
     /// these requests, and some of them deny unknown requests to all but super users.
     async fn delete_list(&self, master: &str, code: i32, list: Vec<u8>) -> Result<bool, Error> {
         match self.change_with(master, code, list).await {

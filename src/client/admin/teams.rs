@@ -31,7 +31,7 @@ impl Admin {
     pub(crate) async fn probe_peers(&self, address: &str) -> Result<PeerReport, Error> {
         let header = ProbePeers { scope: Some(ProbeScope::All), member: None };
         let answer = self.ask(address, Command::request(own_request::PROBE_PEERS).with_ext(&header)).await?;
-        PeerReport::read(&answer.body)
+        serde_json::from_slice::<PeerReport>(&answer.body)
             .map_err(|error| Error::Malformed { address: address.to_owned(), what: error.to_string() })
     }
 }

@@ -218,7 +218,7 @@ pub(super) async fn give_up(
             if AckOutcome::of(&response).is_dead_letter {
                 return Ok(StatusResponse { status: Some(Status::ok()) });
             }
-            // Apache's broker and earlier releases ignore `gives_up` and only change the invisible time. That keeps
+            // Apache's broker ignores `gives_up` and only changes the invisible time. That keeps
             // the handle valid for a send-back and an ack.
             let receipt = new_receipt(&receipt, &response)?;
             let header = ConsumerSendMsgBack {

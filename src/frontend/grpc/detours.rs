@@ -120,6 +120,6 @@ async fn if_it_relays(env: &Env, slave: String, master: &Master) -> Option<Strin
     let header = ProbePeers { scope: Some(ProbeScope::Master), member: None };
     let question = Command::request(own_request::PROBE_PEERS).with_ext(&header);
     let (response, is_reached) = join(ask(env, &slave, question, SLAVE_LIMIT), reaches(env, &slave)).await;
-    let report = PeerReport::read(&response?.body).ok()?;
+    let report = serde_json::from_slice::<PeerReport>(&response?.body).ok()?;
     (is_reached && report.relays_to? == master.address).then_some(slave)
 }

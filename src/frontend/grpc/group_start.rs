@@ -161,7 +161,7 @@ async fn begin_at(
     let subscribed = Subscribed { at: Some(at.0.to_string().into()), ms_ago: Some(backend.node.wall().since(at)) };
     let command = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header).with_ext(&subscribed);
     match link.call(by, command, WRITE_LIMIT_MS).await? {
-        // Apache's brokers and earlier releases ignore the field.
+        // Apache's brokers ignore the field.
         answer if answer.code == response::QUERY_NOT_FOUND => Ok(()),
         answer => successful(answer).map(drop),
     }

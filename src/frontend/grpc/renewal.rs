@@ -176,7 +176,7 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
     }
 }
 
-/// Makes the messages that the client holds at Apache's brokers and earlier releases visible in `hidden_ms`.
+/// Makes the messages that the client holds at Apache's brokers visible in `hidden_ms`.
 pub(super) async fn release_all(client: &Arc<Client>, hidden_ms: i64) {
     let all = std::mem::take(&mut *client.renewals.held.lock());
     let release = |((group, topic, ..), held): (Key, Held)| async move {

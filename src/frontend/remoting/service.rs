@@ -81,8 +81,6 @@ pub struct BrokerConnection {
     stop_notice: StopNotice,
     callers: Callers,
     paced: Paced,
-    /// Whether the connection comes from a relay that responds to probes itself.
-    pub(super) takes_probes: bool,
     /// Whether another member of the replica group relays the connection.
     pub(super) is_relayed: bool,
     has_sent_back: bool,
@@ -288,7 +286,7 @@ impl BrokerService {
         meter.requests.fetch_add(1, Ordering::Relaxed);
         if let Some(caller) = caller.filter(|caller| caller.limits().connections.is_some()) {
             // Only a server of the cluster can vouch for another address.
-            let is_link = connection.takes_probes || caller.peer != connection.peer;
+            let is_link = connection.is_relayed || caller.peer != connection.peer;
             let is_counted = || !OfConsole::of(&head.ext).is_set;
             if is_link && is_counted() && !connection.probed_for.iter().any(|probed| Arc::ptr_eq(probed, meter)) {
                 connection.probed_for.push(Arc::clone(meter));
@@ -544,7 +542,6 @@ impl Service for BrokerService {
         BrokerConnection {
             callers: callers_of(&handle),
             paced: Paced::default(),
-            takes_probes: false,
             is_relayed: false,
             has_sent_back: false,
             store_host: Arc::default(),

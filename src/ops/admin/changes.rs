@@ -280,7 +280,7 @@ pub(crate) async fn share_settings(
         for (key, value) in &node.settings().stored_shared {
             let is_changed = changed_keys.contains(key) || before.get(key) != Some(value);
             // A slave never adds a key to the settings shared by the replica group. It does update the keys that it
-            // already has, because a master of an older release sends no shared settings.
+            // already has, since their old values would undo the change at its next start.
             if is_changed && (has_led || values.contains_key(key)) {
                 values.insert(key.clone(), value.clone());
             }

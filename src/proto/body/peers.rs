@@ -66,12 +66,4 @@ impl PeerReport {
         }
         (!self.unreachable.iter().any(|it| it == address)).then_some(true)
     }
-
-    /// Reads either form of the response.
-    pub(crate) fn read(body: &[u8]) -> serde_json::Result<PeerReport> {
-        match serde_json::from_slice(body) {
-            Ok(refusals) => Ok(PeerReport { refusals, ..PeerReport::default() }),
-            Err(_) => serde_json::from_slice(body),
-        }
-    }
 }

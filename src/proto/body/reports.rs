@@ -45,13 +45,13 @@ pub(crate) struct GroupSummary {
     pub hides_dead_letters: bool,
 }
 
-/// The response to GET_GROUP_SUMMARIES with `lastHour`. Release 0.4.0 responds with rows, which read as no samples.
+/// The response to GET_GROUP_SUMMARIES with `lastHour`.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct MinuteSamples {
     /// Oldest first, and at most one in each minute of the wall clock.
     pub samples: Vec<MinuteSample>,
-    /// The topic that was asked for. A release before 0.7.0 ignores that header, and responds with the sums of all topics.
+    /// The topic that was asked for. A command of 0.7.0 drops the samples without it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topic: Option<String>,
 }
@@ -77,7 +77,7 @@ pub(crate) struct TopicReport {
     pub config: TopicConfig,
     /// The topic's statistics. Absent if they were not requested, or the caller has no right to them.
     pub figures: Option<TopicFigures>,
-    /// Absent if not requested, if the caller has no right to it, and before release 0.7.0.
+    /// Absent if not requested, or if the caller has no right to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
 }
@@ -103,7 +103,7 @@ pub(crate) struct TopicFigures {
     /// The size of the messages' records. Absent if the broker cannot estimate it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub estimated_bytes: Option<i64>,
-    /// For how long retention keeps a message. Only of a topic that was asked for by name, and absent before release 0.7.0.
+    /// For how long retention keeps a message. Only of a topic that was asked for by name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retention_hours: Option<i64>,
     /// When the newest message was stored; 0 if there is none.
@@ -135,7 +135,7 @@ pub(crate) struct GroupReport {
     pub topics: Vec<TopicProgress>,
     /// Failed messages whose next delivery is still to come. Absent if the broker cannot count them.
     pub retries_waiting: Option<i64>,
-    /// The waiting retries that are in a delay level, and so in no lag. Absent before release 0.7.0.
+    /// The waiting retries that are in a delay level, and so in no lag. Absent if the broker cannot count them.
     pub retries_delayed: Option<i64>,
     /// Failed deliveries since the broker's start.
     pub failures: Option<i64>,
@@ -161,7 +161,7 @@ pub(crate) struct GroupReport {
     pub clock_ms: Option<i64>,
     /// By topic: messages that were stored after the group began, and that it has recently skipped without a reset.
     pub passed_over: BTreeMap<String, i64>,
-    /// The group's misses. Absent if the broker keeps no record of them, as in release 0.6.0.
+    /// The group's misses. Absent if the broker keeps no record of them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<Vec<QueueMisses>>,
     /// The number of further missed messages, whose ranges do not fit this report.

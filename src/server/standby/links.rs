@@ -120,8 +120,7 @@ impl Links {
         if state.last_leader_response.is_none()
             && state.controllers.values().all(|controller| controller.knows_no_standbys)
         {
-            let why =
-                "the NameServers of --peers serve no standby: they need automatic failover, and release 0.7.0 or later";
+            let why = "the NameServers of --peers serve no standby: they need automatic failover";
             return Some(why.to_owned());
         }
         let has_name_conflict = state

@@ -32,13 +32,13 @@ MAX_UNAVAILABLE = os.environ.get("MAX_UNAVAILABLE") == "1"
 GATES = f"--feature-gates=MaxUnavailableStatefulSet={MAX_UNAVAILABLE}"
 
 
-def released_chart(directory: Path, commit: str = LAST_RELEASE) -> str:
-    """Unpacks the chart of a release there."""
-    folder = directory / f"released-{commit}"
+def released_chart(directory: Path) -> str:
+    """Unpacks the chart of the last release there."""
+    folder = directory / "released-chart"
     if not folder.exists():
         folder.mkdir()
         archive = str(folder / "chart.tar")
-        run(["git", "-C", str(DEPLOY.parent), "archive", f"--output={archive}", f"{commit}:deploy/helm"])
+        run(["git", "-C", str(DEPLOY.parent), "archive", f"--output={archive}", f"{LAST_RELEASE}:deploy/helm"])
         run(["tar", "-xf", archive, "-C", str(folder)])
     return str(folder / "metaq")
 

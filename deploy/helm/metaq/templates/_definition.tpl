@@ -49,7 +49,6 @@
 {{ include "metaq.container" . }}
 env:
   {{- include "metaq.connection" (dict "root" . "isSecure" .Values.secure.enabled) | nindent 2 }}
-  # An image of 0.5.0 would refuse the flag.
   - {name: METAQ_APPLY_STRICT, value: "true"}
 resources: {{- include "metaq.jobResources" . | nindent 2 }}
 volumeMounts:

@@ -1,4 +1,4 @@
-{{/* Labels, host names and ports. A release `metaq` has those of the kustomize files of 0.4.0, and so can adopt their pods. */}}
+{{/* Labels, host names and ports. */}}
 
 {{- define "metaq.labels" -}}
 app.kubernetes.io/name: {{ .Release.Name | quote }}

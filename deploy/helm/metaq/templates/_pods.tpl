@@ -1,4 +1,4 @@
-{{/* What the nodes and the Jobs share. After `--reuse-values`, the values that 0.5.0 lacked are missing, so none may be required. */}}
+{{/* What the nodes and the Jobs share. After `--reuse-values`, the values that the earlier chart lacked are missing, so none may be required. */}}
 
 {{/* Takes a list of two maps, and gives the first with the keys of the second. `merge` would not let `false` or 0 win. */}}
 {{- define "metaq.overridden" -}}

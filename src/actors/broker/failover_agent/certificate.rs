@@ -83,7 +83,7 @@ async fn accepts(other: &Remote, own: &str) -> Option<bool> {
     let header = ProbePeers { scope: Some(ProbeScope::Member), member: Some(own.into()) };
     let question = Command::request(own_request::PROBE_PEERS).with_ext(&header);
     let answer = other.call(question, ASK_LIMIT).await.ok().filter(|answer| answer.code == response::SUCCESS)?;
-    PeerReport::read(&answer.body).ok()?.accepts_certificate_of(own)
+    serde_json::from_slice::<PeerReport>(&answer.body).ok()?.accepts_certificate_of(own)
 }
 
 /// A member that refuses a certificate which another one accepts has a wrong trust file itself.

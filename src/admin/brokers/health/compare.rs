@@ -142,7 +142,7 @@ impl Table {
 #[derive(Clone, Copy)]
 pub struct Side<'a> {
     pub label: &'a Value,
-    /// The broker's digest of the table. Older releases report none.
+    /// The broker's digest of the table. Apache's brokers report none.
     pub digest: Option<&'a str>,
     /// `None` if the table could not be read, for example because the user lacks the right to list it.
     pub table: Option<&'a Table>,

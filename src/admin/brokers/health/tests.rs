@@ -243,7 +243,7 @@ fn what_was_not_read_is_judged_by_the_digests() {
     assert_eq!(differing(unequal, [Some(&whole), None]).unwrap(), "their lists cannot be read");
     assert_eq!(differing(unequal, [Some(&whole); 2]), None);
     for other in [Some(&page), None] {
-        assert_eq!(differing([Some("1"), None], [Some(&whole), other]), None, "an older release has no digest");
+        assert_eq!(differing([Some("1"), None], [Some(&whole), other]), None, "Apache's broker has no digest");
     }
 }
 

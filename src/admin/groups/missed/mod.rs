@@ -292,7 +292,7 @@ fn require_records(cluster: &Cluster, reports: &[(String, GroupReport)]) -> Resu
         note!(cluster, "warning: {what}, so its messages are left out");
         return Ok(());
     }
-    let failure = Failure::refused(what).hint("a master of Apache RocketMQ or of an earlier release keeps none");
+    let failure = Failure::refused(what).hint("a master of Apache RocketMQ keeps none");
     Err(if has_others { failure.hint("`--partial` takes the other masters") } else { failure }.into())
 }
 

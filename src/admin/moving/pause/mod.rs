@@ -78,7 +78,7 @@ pub async fn begin(cluster: &Cluster, moves: &[&Move], args: &OrderedArgs) -> Re
     Ok(reopened)
 }
 
-/// Tells the operator how to finish after an interruption. Apache's brokers and release 0.4.0 record no pause, so
+/// Tells the operator how to finish after an interruption. Apache's brokers record no pause, so
 /// repeating the command would leave their topics closed.
 async fn tell_how_to_finish(cluster: &Cluster, moves: &[&Move]) {
     let sides = sides(cluster).await.unwrap_or_default();

@@ -75,14 +75,11 @@ async fn lite_groups_behind(
     report: &LiteReport,
     ignored_groups: &[String],
 ) -> Result<Vec<String>> {
-    let awaited = Vec::from_iter(report.groups.iter().filter(|it| !ignored_groups.contains(&it.group)));
-    // Release 0.4.0 has only this sum over all groups.
-    let has_unsubscribed = report.unsubscribed > 0 && awaited.len() == report.groups.len();
     let mut behind = Vec::new();
-    for lite in awaited {
+    for lite in report.groups.iter().filter(|it| !ignored_groups.contains(&it.group)) {
         let place = format!("{} in {topic} at {}", lite.group, side.name());
         let progress = cluster.admin.group_report(&side.broker, &lite.group, Some(topic)).await?.topics;
-        if has_unsubscribed || progress.iter().any(|it| it.without_subscriber > 0) {
+        if progress.iter().any(|it| it.without_subscriber > 0) {
             behind.push(format!("{place} (lite topics without a subscriber have unread messages)"));
         } else if lite.lag > 0 {
             behind.push(place);

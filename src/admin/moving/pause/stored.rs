@@ -93,7 +93,7 @@ pub async fn edit_at_masters(
     Ok(())
 }
 
-/// Writes topics to a master. Apache's brokers and older releases refuse the attribute that records a pause, so
+/// Writes topics to a master. Apache's brokers refuse the attribute that records a pause, so
 /// the topics are then written again without attributes.
 pub async fn put_topics(cluster: &Cluster, master: &str, topics: &[TopicConfig]) -> Result<()> {
     match cluster.admin.put_topics_on(master, topics).await {

@@ -164,7 +164,6 @@ impl MemberConnection {
         let client = self.router.on_relay_open(head, self.local.has_served());
         self.local.peer = client.map_err(Refusal::response)?;
         self.local.is_relayed = true;
-        self.local.takes_probes = RelayOpen::of(&head.ext).takes_probes;
         self.heartbeat.adopt(frame.body, member.now());
         member.relays.fetch_add(1, Ordering::Relaxed);
         Ok(())

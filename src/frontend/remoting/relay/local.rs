@@ -21,8 +21,6 @@ pub(super) struct Local {
     pub handle: ConnectionHandle,
     /// The client's address, also behind a relay.
     pub peer: SocketAddr,
-    /// Whether the connection comes from a relay that responds to probes itself.
-    pub takes_probes: bool,
     /// Whether another member relays the connection.
     pub is_relayed: bool,
     run: Option<Arc<Run>>,
@@ -34,7 +32,7 @@ pub(super) struct Local {
 
 impl Local {
     pub(super) fn new(handle: ConnectionHandle, peer: SocketAddr) -> Local {
-        Local { handle, peer, takes_probes: false, is_relayed: false, run: None, connection: None, ending: Vec::new() }
+        Local { handle, peer, is_relayed: false, run: None, connection: None, ending: Vec::new() }
     }
 
     /// The current run's service; `None` between two runs.
@@ -74,7 +72,6 @@ impl Local {
     pub(super) fn request(&mut self, head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
         let Some(Run { service, .. }) = self.run.as_deref() else { return Ok(()) };
         let connection = self.connection.get_or_insert_with(|| service.connected(self.handle.clone(), self.peer));
-        connection.takes_probes = self.takes_probes;
         connection.is_relayed = self.is_relayed;
         service.request(connection, head, frame, output)
     }

@@ -89,8 +89,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// Narrows GET_GROUP_SUMMARIES (70033) to the names from `first` to `last`. Release 0.6.0 ignores it, and returns
-    /// all rows.
+    /// Narrows GET_GROUP_SUMMARIES (70033) to the names from `first` to `last`.
     pub struct NameRange<'a> {
         first: Option<Cow<'a, str>> = "firstName",
         last: Option<Cow<'a, str>> = "lastName",

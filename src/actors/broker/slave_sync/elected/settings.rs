@@ -19,20 +19,19 @@ use crate::store::Store;
 /// Applies the master's settings from `news`. When this returns `Ok`, they are saved.
 pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, news: &TableChanges) -> Result<()> {
     let own = node.settings();
-    if let Some(writable) = news.writable
-        && (writable != own.config.is_writable() || news.unreadable == own.config.is_readable())
-    {
+    if news.writable != own.config.is_writable() || news.unreadable == own.config.is_readable() {
         crate::sometimes!("a slave copied a drain or its end");
-        let write = if writable { WRITE } else { 0 };
+        let write = if news.writable { WRITE } else { 0 };
         let read = if news.unreadable { 0 } else { READ };
         let permission = (own.config.broker_permission & !(READ | WRITE)) | read | write;
         take(tables, &[("brokerPermission", &permission.to_string())]).await?;
     }
-    if let Some(line) = news.retirement.as_ref().filter(|line| **line != own.config.unfinished_retirement) {
+    if news.retirement != own.config.unfinished_retirement {
         crate::sometimes!("a slave copied the state of an unfinished retirement");
-        take(tables, &[(retirement::KEY, line)]).await?;
+        take(tables, &[(retirement::KEY, &news.retirement)]).await?;
     }
-    if let Some(mut of_group) = news.group_settings.clone().filter(|_| !node.env.canary(Canary::SettingsNotCopied)) {
+    if !node.env.canary(Canary::SettingsNotCopied) {
+        let mut of_group = news.group_settings.clone();
         if failover.standby.is_some() {
             of_group = shared::for_another_site(of_group);
         }
@@ -53,7 +52,7 @@ pub(super) async fn follow(node: &Node, tables: &Tables, failover: &Failover, ne
 /// replicate the log.
 pub(super) fn check_segment_size(store: &Store, failover: &Failover, news: &TableChanges) -> Result<()> {
     let own = store.segment_size();
-    let Some(of_master) = news.segment_size else { return Ok(()) };
+    let of_master = news.segment_size;
     if of_master == own || store.may_change_segment_size() {
         return Ok(());
     }

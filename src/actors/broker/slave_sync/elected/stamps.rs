@@ -79,8 +79,7 @@ pub(crate) async fn news(
         if question.is_due(stamp, &marks, waited_ms) || lacks_subscriptions || is_closed() {
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
-            let (groups, starts) =
-                seen.and_then(|seen| tables.groups().delta(seen.groups, question.takes_starts)).unzip();
+            let (groups, starts) = seen.and_then(|seen| tables.groups().delta(seen.groups)).unzip();
             let commits = question.commits.map(|count| Commits::of(&tables.offsets(), seen.and(Some(count))));
             let settings = node.settings();
             let subscriptions = lacks_subscriptions.then(|| tables.clients().consumers.kept.snapshot());
@@ -92,12 +91,12 @@ pub(crate) async fn news(
                 groups,
                 starts: starts.unwrap_or_default(),
                 commits,
-                writable: Some(settings.config.is_writable()),
+                writable: settings.config.is_writable(),
                 unreadable: !settings.config.is_readable(),
-                retirement: Some(settings.config.unfinished_retirement.clone()),
-                group_settings: Some(failover.group_settings.values()),
+                retirement: settings.config.unfinished_retirement.clone(),
+                group_settings: failover.group_settings.values(),
                 promises: settings.promises.clone(),
-                segment_size: Some(log.store.segment_size()),
+                segment_size: log.store.segment_size(),
                 subscriptions,
                 moment,
             });

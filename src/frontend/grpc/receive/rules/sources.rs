@@ -73,7 +73,8 @@ pub(crate) enum Probe {
     /// Only check that the master responds, and then receive. What a lost attempt has leased is invisible, so no
     /// notification would report it.
     Ping,
-    /// Receive without asking: at a master of 0.4.0, a notification would start a new group at the oldest message.
+    /// Receive without asking: Apache's broker begins a group only at its first receive, and may then skip the messages
+    /// that a notification has waited for.
     Skip,
 }
 
