@@ -370,6 +370,16 @@ fn the_paths_of_fixtures_leave_room_for_a_clone_on_windows() {
     assert!(files.is_empty(), "{files:?}");
 }
 
+/// The tests turn on the feature `internals`, so the compiler does not refuse a private path in an example.
+#[test]
+fn the_examples_name_only_what_is_public() {
+    let example = include_str!("../examples/order_service.rs");
+    for path in example.split("metaq::").skip(1) {
+        let is_public = ["client::", "env::real;", "env::real::env", "Embedded"].iter().any(|it| path.starts_with(it));
+        assert!(is_public, "metaq::{}", path.lines().next().unwrap());
+    }
+}
+
 #[test]
 fn the_sources_keep_to_the_plan() {
     let findings = findings(&read_sources("src"));

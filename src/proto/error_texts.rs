@@ -14,6 +14,10 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
         response::SYSTEM_ERROR if remark.contains("does not support consumer to filter message by SQL92") => {
             Some(Reason::SqlFilterDisabled)
         }
+        // Release 0.7.0 sends every reason but this one.
+        response::SYSTEM_ERROR if remark.starts_with("store failed") && remark.contains("may or may not") => {
+            Some(Reason::OutcomeUnknown)
+        }
         _ => None,
     }
 }
@@ -93,6 +97,13 @@ mod tests {
         assert_eq!(apaches.reason(), Some(Reason::ProtectedSetting));
         assert_eq!(apaches.clone().with("reason", "LACKS_RIGHT").reason(), Some(Reason::LacksRight));
         assert_eq!(apaches.with("reason", "OF_A_LATER_RELEASE").reason(), Some(Reason::ProtectedSetting));
+    }
+
+    #[test]
+    fn an_unknown_outcome_at_the_last_release_is_no_refusal() {
+        let remark = "store failed: the message may or may not be stored";
+        assert_eq!(reason_of_remark(response::SYSTEM_ERROR, remark), Some(Reason::OutcomeUnknown));
+        assert_eq!(reason_of_remark(response::SYSTEM_ERROR, "store failed: the disk is full"), None);
     }
 
     #[test]

@@ -6,8 +6,9 @@
 use std::io::ErrorKind::{NotADirectory, NotFound, PermissionDenied};
 use std::path::Path;
 
-use super::error::{OpenError, is_out_of_space};
+use super::error::OpenError;
 use crate::env::{Disk, OpenMode};
+use crate::files::ballast::is_out_of_space;
 
 /// The format that this release writes.
 pub(crate) const CURRENT: u32 = 11;

@@ -58,8 +58,48 @@ pub fn send_refusal(rules: &SendRules, error: &BrokerError) -> Response {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::actors::state::store_failure;
+    use crate::access::{Actions, ChangeError, Denied, Kind, Right};
+    use crate::actors::state::{NotApplied, store_failure};
+    use crate::broker::role::Step;
+    use crate::ha::leadership::NotPromoted;
+    use crate::proto::QueueOffset;
+    use crate::proto::remoting::Reason;
     use crate::store::StoreError;
+
+    #[test]
+    fn each_refusal_has_the_code_and_the_reason_that_the_manual_gives() {
+        let user = || "u".to_owned();
+        let right = Right { kind: Kind::Topic, name: Some("t".into()), actions: Actions::SUB };
+        let in_bucket = StoreError::InBucket { topic: "t".into(), queue_id: 0, offset: QueueOffset(7) };
+        for (sent, code, reason) in [
+            (Denied::Unsigned.response(), 16, "UNAUTHENTICATED"),
+            (Denied::Signature(user()).response(), 16, "UNAUTHENTICATED"),
+            (Denied::Disabled(user()).response(), 16, "UNAUTHENTICATED"),
+            (Denied::Revoked(user()).response(), 16, "UNAUTHENTICATED"),
+            (Denied::Lacks { user: user(), right }.response(), 16, "LACKS_RIGHT"),
+            (Denied::NoRights(user()).response(), 16, "NO_RIGHTS"),
+            (Denied::NeedsSuper("act").response(), 16, "ACCESS_DENIED"),
+            (Denied::ClientId("c".into()).response(), 16, "ACCESS_DENIED"),
+            (Denied::Unconfirmed.response(), 16, "USER_UNCHECKED"),
+            (Denied::NeedsInnerCredentials.response(), 16, "ACCESS_DENIED"),
+            (ChangeError::NeedsSuper.response(), 16, "ACCESS_DENIED"),
+            (ChangeError::LastSuper.response(), 16, "ACCESS_DENIED"),
+            (refusal(&BrokerError::TopicLimit { user: "u".into(), limit: 2, created: 2 }), 16, "TOPIC_LIMIT"),
+            (refusal(&BrokerError::ProtectedKey), 16, "PROTECTED_SETTING"),
+            (refusal(&BrokerError::Sql92Disabled), 1, "SQL_FILTER_DISABLED"),
+            (refusal(&BrokerError::LiteGroup { group: "g".into(), why: "is wrong" }), 29, "WRONG_GROUP_KIND"),
+            (refusal(&BrokerError::LiteParent { topic: "t".into(), why: "is wrong".into() }), 29, "WRONG_LITE_PARENT"),
+            (refusal(&BrokerError::LiteNotSubscribed), 24, "LITE_NOT_SUBSCRIBED"),
+            (refusal(&store_failure(&in_bucket)), 2, "BUCKET_BUSY"),
+            (refusal(&store_failure(&StoreError::Bucket { what: "down".into() })), 2, "BUCKET_BUSY"),
+            (refusal(&NotApplied::NotConfirmed.into()), 1, "NOT_CONFIRMED"),
+        ] {
+            let expected = Response::error(code, sent.remark.clone().unwrap()).with("reason", reason);
+            assert_eq!(sent, expected);
+        }
+        let unsafe_promotion = NotPromoted::StepFailed { step: Step::AskOthers, why: "no".into() };
+        assert_eq!(unsafe_promotion.reason(), Some(Reason::UnsafePromotion));
+    }
 
     #[test]
     fn a_request_that_met_the_deletion_of_its_topic_is_told_that_the_topic_is_gone() {
