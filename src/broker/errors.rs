@@ -254,8 +254,6 @@ pub enum BrokerError {
     ClientTooOld { client: String, version: String },
     #[error("a topic, group or client id has {bytes} bytes; a lock allows {limit} at most")]
     LockNameTooLong { bytes: usize, limit: usize },
-    #[error("{what}")]
-    ClientConfig { what: String },
 
     // Topics, groups, settings.
     #[error("The topic[{topic}] is conflict with system topic.")]
@@ -272,8 +270,6 @@ pub enum BrokerError {
     GroupConfig { what: String },
     #[error("Can not update config in black list.")]
     ProtectedKey,
-    #[error("{what}")]
-    Setting { what: String },
     #[error("{what}")]
     NotApplied { what: String },
     #[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
@@ -401,10 +397,8 @@ impl BrokerError {
             | NoProducer { .. }
             | ClientNotOnline { .. }
             | ClientTooOld { .. }
-            | ClientConfig { .. }
             | TopicConfig { .. }
             | GroupConfig { .. }
-            | Setting { .. }
             | NotApplied { .. }
             | NotConfirmed
             | PopMasterInDoubt

@@ -55,6 +55,7 @@ pub struct Channel {
 
 impl Channel {
     /// Connects to `host:port` in plain text, without credentials.
+    #[cfg(feature = "internals")]
     pub async fn connect(env: &Env, address: &str, client_id: &str) -> Result<Channel, GrpcError> {
         Channel::connect_with(env, address, client_id, ClientOptions::default()).await
     }
@@ -86,6 +87,7 @@ impl Channel {
     }
 
     /// The same connection under another client id.
+    #[cfg(feature = "internals")]
     pub fn named(&self, client_id: &str) -> Channel {
         Channel { client_id: client_id.to_owned(), ..self.clone() }
     }

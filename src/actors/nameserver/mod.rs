@@ -191,6 +191,7 @@ impl NameServerHandle {
 
     /// Completes with the reason if an actor or task of the NameServer or its controller has died. The caller should
     /// then stop it.
+    #[cfg(feature = "internals")]
     pub async fn failed(&self) -> String {
         self.tasks.failed().await.to_string()
     }

@@ -139,11 +139,13 @@ pub struct GroupTable {
 
 impl GroupTable {
     /// Builds the table from `subscriptionGroup.json`, and adds any missing built-in groups.
+    #[cfg(feature = "internals")]
     pub fn new(rules: GroupRules, loaded: SubscriptionGroupWrapper, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
         GroupTable::load(rules, loaded.into(), wall, out)
     }
 
-    /// Like [`GroupTable::new`], but also loads each group's history: its start positions and idle time.
+    /// Builds the table from `subscriptionGroup.json`, with the built-in groups, and each group's start positions and
+    /// idle time.
     pub(crate) fn load(rules: GroupRules, loaded: StoredGroups, wall: Millis, out: &mut Vec<Effect>) -> GroupTable {
         let mut table = GroupTable {
             rules,

@@ -456,6 +456,7 @@ impl OffsetTable {
         self.count
     }
 
+    #[cfg(feature = "internals")]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -190,6 +190,7 @@ impl TopicTable {
         self.topics.len()
     }
 
+    #[cfg(feature = "internals")]
     pub fn is_empty(&self) -> bool {
         self.topics.is_empty()
     }

@@ -13,7 +13,7 @@ mod system;
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -220,32 +220,6 @@ pub fn sync_times(path: &Path, count: usize) -> io::Result<Vec<Duration>> {
         times.push(start.elapsed());
     }
     Ok(times)
-}
-
-/// Runs `work` under background disk load. A thread appends `bytes_per_second` to a new file at `path`, with direct I/O
-/// and no fsync, which costs the least CPU.
-///
-/// # Errors
-/// If a write fails, or the file system has no direct I/O.
-pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() -> T) -> io::Result<T> {
-    const PIECE: usize = 512 << 10;
-    let file = fs::OpenOptions::new().create_new(true).write(true).custom_flags(system::direct_flag()?).open(path)?;
-    // An anonymous mapping is page-aligned, as direct I/O requires.
-    let mut piece = memmap2::MmapMut::map_anon(PIECE)?;
-    piece.fill(1);
-    let start = Instant::now();
-    let each = Duration::from_secs_f64(PIECE as f64 / bytes_per_second);
-    let is_done = AtomicBool::new(false);
-    let write = |number: u32| {
-        std::thread::sleep((each * number).saturating_sub(start.elapsed()));
-        file.write_all_at(&piece, u64::from(number) * PIECE as u64)
-    };
-    std::thread::scope(|scope| {
-        let writer = scope.spawn(|| (0..).take_while(|_| !is_done.load(Ordering::Relaxed)).try_for_each(write));
-        let result = work();
-        is_done.store(true, Ordering::Relaxed);
-        writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(|()| result)
-    })
 }
 
 /// Does `work` every `period` on a thread of its own, for as long as this process lives.

@@ -35,7 +35,7 @@ impl DataVersion {
     }
 
     /// As text, for the ext fields that carry a version.
-    pub fn to_text(&self) -> String {
+    pub fn to_text(self) -> String {
         format!(
             r#"{{"counter":{},"stateVersion":{},"timestamp":{}}}"#,
             self.counter, self.state_version, self.timestamp

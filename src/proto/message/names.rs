@@ -1,7 +1,5 @@
 //! Validates the names of topics and groups, and derives names such as those of retry and dead-letter topics.
 
-use crate::proto::remoting::response;
-
 /// The longest topic a client may send to or create, in characters; retry topics included.
 pub const TOPIC_MAX: usize = 127;
 /// The longest group, in characters.
@@ -71,9 +69,6 @@ impl std::fmt::Display for NameFault {
 }
 
 impl NameError {
-    /// RocketMQ's response code for an invalid name: INVALID_PARAMETER.
-    pub const CODE: i32 = response::INVALID_PARAMETER;
-
     /// RocketMQ's remark for this error, which users search for.
     pub fn remark(&self) -> String {
         let kind = self.kind;

@@ -32,11 +32,6 @@ pub fn memory() -> io::Result<u64> {
     Ok(cgroup::memory_limit(Path::new("/")).map_or(machine, |limit| limit.min(machine)))
 }
 
-/// The `open` flag for direct I/O, which bypasses the page cache.
-pub(super) fn direct_flag() -> io::Result<libc::c_int> {
-    Ok(libc::O_DIRECT)
-}
-
 /// CPUs this process may use.
 pub fn cpus() -> Vec<usize> {
     // SAFETY: the kernel fills the set we own, whose size is passed; an all-zero set is valid.

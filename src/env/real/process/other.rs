@@ -19,10 +19,6 @@ pub fn memory() -> io::Result<u64> {
     }
 }
 
-pub(super) fn direct_flag() -> io::Result<libc::c_int> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
 /// CPUs that this process can be pinned to: none on this system.
 pub fn cpus() -> Vec<usize> {
     Vec::new()
