@@ -105,6 +105,10 @@ impl SettingsFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Vec::new()),
             read => read?,
         };
+        // An editor would show such a value as garbage, and save it so.
+        if text.contains(char::REPLACEMENT_CHARACTER) && changes.iter().any(|(_, value)| !value.is_ascii()) {
+            return Err(io::Error::other("it is in another encoding than UTF-8, and the value is not ASCII"));
+        }
         let bytes = encoding::encode_like(&original, &properties::edited(&text, changes));
         if bytes.len() > BYTES_MAX {
             return Err(io::Error::other(format!("it would exceed the limit of {BYTES_MAX} bytes")));
