@@ -15,9 +15,7 @@ pub(crate) fn migrate(groups: &mut GroupTable, offsets: &OffsetTable) {
     let has_offsets = |group: &str, topic: &str| offsets.offsets(group, topic).next().is_some();
     let mut changes = Vec::new();
     for (group, topic, start) in groups.starts() {
-        if is_outdated(start, has_offsets(group, topic)) {
-            changes.push((Arc::clone(group), topic.to_owned(), None));
-        } else if let Some(deletion) = start.deletion
+        if let Some(deletion) = start.deletion
             && deletion.is_outlived
             && start.readers == Readers::Broadcasting
             && has_offsets(&format!("{group}@broadcast"), topic)
@@ -30,12 +28,6 @@ pub(crate) fn migrate(groups: &mut GroupTable, offsets: &OffsetTable) {
     for (group, topic, start) in changes {
         groups.replace_start(&group, &topic, start);
     }
-}
-
-/// Whether a start no longer tells where its group reads. Format 9 had no positions for a group that chooses its first
-/// offsets and never commits, so such a group may have read far beyond its start. It has to begin anew.
-pub(crate) fn is_outdated(start: &GroupStart, has_offsets: bool) -> bool {
-    start.readers == Readers::Choosing && !start.is_first && start.deletion.is_none() && !has_offsets
 }
 
 #[cfg(test)]
@@ -56,7 +48,7 @@ mod tests {
         };
         let kept = |topic, start| (topic, start, Some(start));
         let rows = [
-            ("uncommitted", of(Readers::Choosing), None),
+            kept("uncommitted", of(Readers::Choosing)),
             ("led", deleted(Readers::Broadcasting, true), Some(deleted(Readers::Broadcasting, false))),
             kept("committed", of(Readers::Choosing)),
             kept("first", GroupStart { is_first: true, ..of(Readers::Choosing) }),
@@ -83,7 +75,7 @@ mod tests {
             for (topic, _, migrated) in rows {
                 assert_eq!(groups.start_of("g", topic), migrated, "{topic}");
             }
-            assert_eq!(groups.changes(), before + 2);
+            assert_eq!(groups.changes(), before + 1);
         }
     }
 }

@@ -75,10 +75,10 @@ mod internals {
     #[cfg(feature = "internals")]
     pub use super::marks::listen;
     pub use super::marks::{MARKS, is_listed, reached};
-    pub use super::net::{ConnectionId, Executor, Listener, Net, Stream};
     pub use super::points::Point;
     pub use super::rng::Rng;
     pub use super::thresholds::Threshold;
+    pub use crate::env::net::{ConnectionId, Executor, Listener, Net, Stream};
     pub use futures::future::BoxFuture;
 }
 

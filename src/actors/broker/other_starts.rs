@@ -10,7 +10,6 @@ use super::members::connect_to;
 use super::route_lookup::{RouteResponse, ask_all};
 use crate::actors::state::{Elsewhere, Node, Tables};
 use crate::broker::groups::start::{clock_shift, merged, shifted};
-use crate::broker::migration::is_outdated;
 use crate::env::Millis;
 use crate::proto::body::from_slice;
 use crate::proto::body::group_history::{GroupStart, Readers};
@@ -42,9 +41,11 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
         while let Some(report) = reports.next().await {
             let Some((report, shift_ms)) = report else { continue };
             let has_offsets = report.known_topics.iter().any(|known| known == topic);
-            // A master of 0.7.0 has not migrated its starts.
+            // The positions that follow from a start of members who choose may all be provisional.
+            found.has_offsets |=
+                has_offsets && !report.start.is_some_and(|it| it.readers == Readers::Choosing && it.is_first);
             let counts =
-                |start: &GroupStart| start.readers != Readers::Broadcasting && !is_outdated(start, has_offsets);
+                |start: &GroupStart| start.readers != Readers::Broadcasting && (has_offsets || !start.needs_commits());
             if let Some(start) = report.start.filter(counts) {
                 found.start = Some(merged(found.start, shifted(start, shift_ms)));
             }

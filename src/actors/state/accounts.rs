@@ -34,7 +34,6 @@ impl Tables {
             begun.insert((Arc::clone(group), topic.to_owned()));
             begun.insert((Arc::clone(group), retry_topic(group)));
         }
-        // A group whose start the migration removes is in `begun`, since it may still hold reused offsets.
         migrate(&mut self.groups(), &self.offsets());
         self.begin_in_created_topics(store, None, &mut Vec::new());
         let mut offsets = self.offsets();
