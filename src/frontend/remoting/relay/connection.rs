@@ -23,7 +23,6 @@ use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::{ReplyTo, refusal};
 use crate::frontend::remoting::service::callers_of;
 use crate::net::{Charge, ConnectionHandle, Output};
-use crate::proto::remoting::requests::RelayOpen;
 use crate::proto::remoting::{Head, RawFrame, Response, own_request, request, response};
 
 /// The bytes of one client's held or relayed requests above which no more are read.
