@@ -106,8 +106,8 @@ pub enum Step {
     /// Replaces [`Group::vacated`], the members that an operator does not want as the master.
     Vacate(BTreeMap<u64, u64>),
     /// Like [`Step::Mark`], when a replica group already has as many missed changes recorded as one group may have. A
-    /// larger limit, for the total of all groups, then applies. This is a separate step because controllers of release
-    /// 0.4.0 refuse such a `Mark`, and all controllers must apply a step in the same way.
+    /// larger limit, for the total of all groups, then applies. This is a separate step because a stored `Mark` beyond
+    /// the smaller limit must stay refused.
     MarkShared(MissedChange),
     /// Adds a name to the group's standbys, or removes it.
     Standby {
@@ -119,15 +119,6 @@ pub enum Step {
 }
 
 impl Step {
-    /// Whether a controller of release 0.3 can decode this step.
-    pub(crate) fn is_known_to_all_releases(&self) -> bool {
-        use Step::{Adopt, Alter, Depose, Elect, Forget, Release, Start};
-        matches!(
-            self,
-            Adopt(_) | Start(_) | Alter { .. } | Depose { .. } | Elect { .. } | Forget { .. } | Release { .. }
-        )
-    }
-
     /// Whether this step can change replica groups other than the one that it names.
     pub(crate) fn concerns_all(&self) -> bool {
         matches!(self, Step::Mark(_) | Step::MarkShared(_) | Step::Retire { .. })

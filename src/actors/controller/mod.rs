@@ -193,12 +193,6 @@ impl ControllerHandle {
         if !self.has_inner_credentials && missed.edits.iter().any(|(row, _)| row.is_about_users()) {
             return Err(Refusal::Because("brokers copy users only with inner credentials".to_owned()).into());
         }
-        let reports = self.actor.ask(Message::Reports).await?.groups;
-        // Brokers of releases before 0.4 send no `process` id in their heartbeats, so it is 0.
-        let is_old = |name: &&String| reports.get(*name).is_some_and(|it| it.living.values().any(|it| it.process == 0));
-        if let Some(name) = missed.lacking.iter().find(is_old) {
-            return Err(Refusal::Because(format!("{name} has a member of a release before 0.4.0")).into());
-        }
         let step = self.consensus.view(|view| view.groups.step_for(missed));
         self.consensus.propose(Change { name: String::new(), step }).await
     }

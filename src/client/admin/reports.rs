@@ -21,7 +21,7 @@ use crate::proto::body::{
 use crate::proto::message::names::is_retry_topic;
 use crate::proto::remoting::requests::{
     GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetGroupSummaries, GetTopicReports, NameRange,
-    QueryConsumeTimeSpan, QueryTopicConsumeByWho, QueryTopicsByConsumer, TablePage,
+    QueryConsumeTimeSpan, QueryTopicConsumeByWho, QueryTopicsByConsumer,
 };
 use crate::proto::remoting::{Command, own_request, request, response};
 
@@ -98,9 +98,7 @@ impl Admin {
     ) -> Result<Vec<MinuteSample>, Error> {
         let header =
             GetGroupSummaries { last_hour: Some(true), group: group.map(Into::into), topic: topic.map(Into::into) };
-        // Release 0.4.0 ignores this header. Request the smallest page, so that it does not summarize every group.
-        let page = TablePage { page_bytes: Some(1), after: None };
-        let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header).with_ext(&page);
+        let request = Command::request(own_request::GET_GROUP_SUMMARIES).with_ext(&header);
         let own = self.read(broker, &request).await;
         if is_unsupported(&own) {
             return Ok(Vec::new());

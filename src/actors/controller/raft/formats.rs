@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Proposal;
 use crate::actors::controller::relay::Relayed;
-use crate::controller::{Change, Groups, Step};
+use crate::controller::{Change, Groups};
 use crate::maps::CollectMap;
 
 type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
@@ -191,8 +191,7 @@ pub(super) enum Call {
     Hello,
     /// A Raft message. The receiver refuses it unless it is this `voter` of this `cluster`.
     To { cluster: u64, voter: u64, message: Message },
-    /// A broker's request for the leader of `cluster`. The response is the broker's, not a [`Reply`]. Releases before
-    /// 0.7.0 refuse it.
+    /// A broker's request for the leader of `cluster`. The response is the broker's, not a [`Reply`].
     Relay { cluster: u64, request: Relayed },
 }
 
@@ -265,29 +264,18 @@ pub(super) struct Hello {
     /// Why the last test of the controller's disk has failed.
     #[serde(default)]
     pub disk_trouble: Option<String>,
-    /// Whether the controller can read the Raft entries that release 0.3 lacks, such as those that record a change of
-    /// topics or users which a replica group has missed.
+    /// Always true. A leader of 0.7.0 refuses pending changes without it.
     #[serde(default)]
     pub knows_marks: bool,
-    /// Whether the controller can read [`Step::MarkShared`], which release 0.4 lacks.
+    /// Always true. A leader of 0.7.0 refuses `Step::MarkShared` without it.
     #[serde(default)]
     pub knows_shared_marks: bool,
     /// Whether the controller's node was recovered, and has still to found its replica groups.
     #[serde(default)]
     pub is_recovered: bool,
-    /// Whether the controller can read [`Step::Standby`], which release 0.6 lacks.
+    /// Always true. A leader of 0.7.0 refuses `Step::Standby` without it.
     #[serde(default)]
     pub knows_standbys: bool,
-}
-
-impl Hello {
-    pub(super) fn can_read(&self, step: &Step) -> bool {
-        match step {
-            Step::MarkShared(_) => self.knows_shared_marks,
-            Step::Standby { .. } => self.knows_standbys,
-            _ => self.knows_marks || step.is_known_to_all_releases(),
-        }
-    }
 }
 
 #[cfg(test)]

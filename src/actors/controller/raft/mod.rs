@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::{Either, join, join_all, select};
+use futures::future::{Either, join, select};
 use openraft::ReadPolicy;
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
@@ -267,33 +267,9 @@ impl Consensus {
     /// Commits and applies a change.
     pub(super) async fn propose(&self, change: Change) -> Result<(), Declined> {
         let voter = self.leading_voter()?;
-        if !change.step.is_known_to_all_releases() {
-            scoped(&self.site.env, self.refuse_old_controllers(&voter, &change).boxed()).await?;
-        }
         let written = scoped(&self.site.env, voter.within(voter.raft.client_write(Proposal(change))).boxed()).await;
         let lost = |_| Declined::Unsure("the controllers' leader has changed".to_owned());
         Ok(written.map_err(Declined::Unsure)?.map_err(lost)?.data?)
-    }
-
-    /// Refuses `change` if a live controller is too old to read it. That controller would accept no later entry until
-    /// it is upgraded.
-    async fn refuse_old_controllers(&self, voter: &Voter, change: &Change) -> Result<(), Refusal> {
-        let roster = voter.roster();
-        let others = roster.addresses.iter().filter(|(id, _)| **id != voter.id && voter.is_alive(**id));
-        let ask = async |(_, address): (&u64, &String)| {
-            self.site
-                .links
-                .hello(address)
-                .await
-                .is_ok_and(|hello| !hello.can_read(&change.step))
-                .then(|| address.clone())
-        };
-        match join_all(others.map(ask)).await.into_iter().flatten().next() {
-            Some(old) => {
-                Err(Refusal::Because(format!("the controller at {old} runs an older release; upgrade it first")))
-            }
-            None => Ok(()),
-        }
     }
 
     /// A linearizable read barrier: returns once everything committed before the call is applied here.

@@ -22,12 +22,11 @@ pub(super) async fn peers(call: &Call) -> Response {
     let node = &call.backend.node;
     let ProbePeers { scope, member } = ProbePeers::of(&call.command);
     match scope {
-        None => json(&refusals(node, &exchanges(node).await)),
         Some(ProbeScope::Master) => {
             json(&PeerReport { relays_to: reached_master(node).await, ..PeerReport::default() })
         }
         Some(ProbeScope::Member) => json(&report_of_member(node, &member.unwrap_or_default()).await),
-        Some(ProbeScope::All) => json(&report(node).await),
+        Some(ProbeScope::All) | None => json(&report(node).await),
     }
 }
 
