@@ -1,8 +1,4 @@
 //! Brings the tables that earlier releases have stored into today's form, so that no other rule has to know them.
-//!
-//! A broker migrates before it serves as a master: when its store opens, or in its promotion. The store's format does not
-//! tell whether that is needed, since a slave or a restored store has the tables of another broker. So each step
-//! recognizes old data by its content, and finds nothing when it is repeated.
 
 use std::sync::Arc;
 
@@ -10,7 +6,26 @@ use super::groups::GroupTable;
 use super::offsets::OffsetTable;
 use crate::proto::body::group_history::{GroupStart, Readers, TopicDeletion};
 
-/// Migrates the tables in memory. The next save of the groups has the result.
+/// Removes the starts that no longer tell where their groups read. Format 9 had no positions for a group that chooses its
+/// first offsets and never commits, so such a group may have read far beyond its start. It has to begin anew.
+///
+/// A start whose offsets a crash has taken looks the same, and has to hold. So call this only at the first opening of a
+/// store of an earlier format, after a clean stop. A start that is left leads its group back, and skips nothing.
+pub(crate) fn drop_outdated_starts(groups: &mut GroupTable, offsets: &OffsetTable) {
+    let mut outdated = Vec::new();
+    for (group, topic, start) in groups.starts() {
+        let needs_offsets = start.readers == Readers::Choosing && !start.is_first && start.deletion.is_none();
+        if needs_offsets && offsets.offsets(group, topic).next().is_none() {
+            outdated.push((Arc::clone(group), topic.to_owned()));
+        }
+    }
+    for (group, topic) in outdated {
+        groups.replace_start(&group, &topic, None);
+    }
+}
+
+/// Migrates what its content shows to be old, before a broker serves as a master. The store's format does not tell, since
+/// a slave or a restored store has the tables of another broker. The next save of the groups has the result.
 pub(crate) fn migrate(groups: &mut GroupTable, offsets: &OffsetTable) {
     let has_offsets = |group: &str, topic: &str| offsets.offsets(group, topic).next().is_some();
     let mut changes = Vec::new();
@@ -48,7 +63,7 @@ mod tests {
         };
         let kept = |topic, start| (topic, start, Some(start));
         let rows = [
-            kept("uncommitted", of(Readers::Choosing)),
+            ("uncommitted", of(Readers::Choosing), None),
             ("led", deleted(Readers::Broadcasting, true), Some(deleted(Readers::Broadcasting, false))),
             kept("committed", of(Readers::Choosing)),
             kept("first", GroupStart { is_first: true, ..of(Readers::Choosing) }),
@@ -71,11 +86,12 @@ mod tests {
         let mut groups = groups.with_role(Role::slave(1));
         let before = groups.changes();
         for _ in 0..2 {
+            drop_outdated_starts(&mut groups, &offsets);
             migrate(&mut groups, &offsets);
             for (topic, _, migrated) in rows {
                 assert_eq!(groups.start_of("g", topic), migrated, "{topic}");
             }
-            assert_eq!(groups.changes(), before + 1);
+            assert_eq!(groups.changes(), before + 2);
         }
     }
 }

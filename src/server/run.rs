@@ -32,6 +32,7 @@ use crate::actors::state::{
 use crate::broker::Effect;
 use crate::broker::admin::losses::Loss;
 use crate::broker::groups::GroupTable;
+use crate::broker::migration::drop_outdated_starts;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::config::broker::BrokerSettings;
@@ -41,6 +42,7 @@ use crate::frontend::neighbours::{self, NeighboursActor};
 use crate::ha::member::record::CleanStop;
 use crate::proto::PhysicalOffset;
 use crate::proto::body::accounts::StoredOffsets;
+use crate::store::recovery::Exit;
 use crate::store::{Opened, paths};
 
 /// The configuration that a broker keeps when it reopens its store, and so shares between all its [`Run`]s.
@@ -228,6 +230,9 @@ impl Run {
         node.losses.add(Loss::Recovery, "", report.damage().count() as u64, node.now());
         let log = Log::new(&node, store, writer);
         let tables = Tables::new(&node, loaded);
+        if !report.had_format && report.exit == Exit::Clean {
+            drop_outdated_starts(&mut tables.groups(), &tables.offsets());
+        }
         if let Some(bucket) = bucket {
             log.tier.get_or_init(|| bucket);
         }

@@ -28,15 +28,16 @@ pub(crate) fn check(disk: &dyn Disk, root: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Records [`CURRENT`] in a locked store. The record is durable after the next fsync of `root`.
-pub(super) fn record(disk: &dyn Disk, root: &Path) -> Result<(), OpenError> {
+/// Records [`CURRENT`] in a locked store, and returns whether the store had that record. A new record is durable after
+/// the next fsync of `root`.
+pub(super) fn record(disk: &dyn Disk, root: &Path) -> Result<bool, OpenError> {
     let path = root.join(format!("{PREFIX}{CURRENT}"));
     if disk.exists(&path) {
-        return Ok(());
+        return Ok(true);
     }
     match disk.open(&path, OpenMode::CreateOrOpen) {
         // A store opens on a full disk too, and its next start tries again.
-        Err(error) if is_out_of_space(&error) => Ok(()),
-        created => created.map(drop).map_err(OpenError::io("make", &path)),
+        Err(error) if is_out_of_space(&error) => Ok(false),
+        created => created.map(|_| false).map_err(OpenError::io("make", &path)),
     }
 }

@@ -40,13 +40,7 @@ pub(crate) async fn ask(node: &Node, tables: &Tables, group: &str, topic: &str) 
         let mut reports: FuturesUnordered<_> = masters.map(|master| report_at(node, master, group, topic)).collect();
         while let Some(report) = reports.next().await {
             let Some((report, shift_ms)) = report else { continue };
-            let has_offsets = report.known_topics.iter().any(|known| known == topic);
-            // The positions that follow from a start of members who choose may all be provisional.
-            found.has_offsets |=
-                has_offsets && !report.start.is_some_and(|it| it.readers == Readers::Choosing && it.is_first);
-            let counts =
-                |start: &GroupStart| start.readers != Readers::Broadcasting && (has_offsets || !start.needs_commits());
-            if let Some(start) = report.start.filter(counts) {
+            if let Some(start) = report.start.filter(|start| start.readers != Readers::Broadcasting) {
                 found.start = Some(merged(found.start, shifted(start, shift_ms)));
             }
         }

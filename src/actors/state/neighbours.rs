@@ -22,7 +22,6 @@ pub(crate) struct Elsewhere {
     /// The earliest point at which another master has recorded that the group began to consume the topic. Its `log_end`
     /// is a position in that master's log.
     pub start: Option<GroupStart>,
-    pub has_offsets: bool,
 }
 
 struct Kept {

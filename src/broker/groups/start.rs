@@ -209,15 +209,6 @@ pub(crate) fn merged(own: Option<GroupStart>, new: GroupStart) -> GroupStart {
     }
 }
 
-impl GroupStart {
-    /// Whether positions follow from this start only if the group has committed somewhere. Release 0.6.0 stored no
-    /// position for a group that chooses and never commits, so such a group may have read far beyond its start. It
-    /// begins anew at its next pull.
-    pub(crate) fn needs_commits(&self) -> bool {
-        self.readers == Readers::Choosing && !self.is_first && self.deletion.is_none()
-    }
-}
-
 impl GroupView {
     pub(crate) fn start_policy(&self) -> Option<StartPolicy> {
         self.config.attributes.get(ATTRIBUTE)?.parse().ok()
@@ -308,15 +299,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_choosing_group_that_had_offsets_before_its_start_needs_commits() {
-        for (wish, topic_exists, highest_offset, is_first, needs_commits) in [
-            (Wish::Unknown, true, Some(0), false, true),
-            (Wish::Last, true, Some(0), false, false),
-            (Wish::Unknown, true, None, true, false),
-            (Wish::Unknown, false, None, false, false),
-        ] {
-            let start = new_start(None, now(wish), Moment { topic_exists, highest_offset, ..NOW });
-            assert_eq!((start.is_first, start.needs_commits()), (is_first, needs_commits), "{start:?}");
+    fn a_start_is_the_first_only_in_an_existing_topic_without_offsets() {
+        for (topic_exists, highest_offset, is_first) in
+            [(true, Some(0), false), (true, None, true), (false, None, false)]
+        {
+            let start = new_start(None, now(Wish::Unknown), Moment { topic_exists, highest_offset, ..NOW });
+            assert_eq!(start.is_first, is_first, "{start:?}");
             assert_eq!(start.time, WALL, "an offset of 0 does not show that the group began earlier");
         }
     }

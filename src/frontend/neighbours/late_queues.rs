@@ -145,9 +145,6 @@ async fn seed_from(rules: &LateQueues, parts: &Parts, neighbour: &Listed) -> Res
         let provisional = theirs.accounts.get(&key).map_or(0, |accounts| accounts.provisional.len());
         let zero =
             First::provisional_if(theirs.offsets.offset_table.get(&key).is_some_and(|it| it.len() == provisional), 0);
-        if zero.choice.is_some() && starts.has_outdated_start(&group, &topic) {
-            continue;
-        }
         let start = match (queues, start) {
             (Queues::Young { log_end }, Some(start)) => {
                 Some(starts.adopt(&lane, (&group, &topic), shifted(*start, shift_ms), log_end).await?)

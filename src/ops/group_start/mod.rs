@@ -204,9 +204,6 @@ impl Starts<'_> {
             return false;
         }
         let mut effects = Vec::new();
-        if self.has_outdated_start(group, topic) {
-            tables.groups().forget_start(group, topic, &mut effects);
-        }
         let mut requested = self.requested_by(group, topic, visit.connection);
         if from > visit.end {
             // The consumer has read another store, so it has run for longer than this master knows.

@@ -131,7 +131,7 @@ impl Starts<'_> {
             view.and_then(|view| self.start_for(&view, topic, (Some(view.start_policy()?), requested), None));
         let mut start = self.shared_start(group, topic);
         if start.is_none() && (by_policy.is_some() || !self.is_young(lane, queue).await) {
-            start = self.agree(lane, group, topic, by_policy).await?.0;
+            start = self.agree(lane, group, topic, by_policy).await?;
         }
         self.write_positions(lane, group, topic).await?;
         match self.shared_start(group, topic).or(start) {
@@ -168,18 +168,14 @@ impl Starts<'_> {
         };
         let mut firsts = self.firsts_by(lane, &queues, &own).await?;
         let oldest = |queue: &QueueKey| offsets::min(log, topic, queue.queue_id).0 as i64;
-        let mut is_given = !self.has_outdated_start(group, topic);
-        if !is_given || queues.iter().zip(&firsts).any(|(queue, first)| first.offset > oldest(queue)) {
+        if queues.iter().zip(&firsts).any(|(queue, first)| first.offset > oldest(queue)) {
             crate::sometimes!("a new group began in a queue that is no longer young");
-            let (agreed, has_offsets_elsewhere) = self.agree(lane, group, topic, Some(own)).await?;
-            is_given |= has_offsets_elsewhere;
+            let agreed = self.agree(lane, group, topic, Some(own)).await?;
             if let Some(agreed) = agreed.filter(|agreed| *agreed != own) {
                 firsts = self.firsts_by(lane, &queues, &agreed).await?;
             }
         }
-        if own.readers == Readers::Choosing && self.node.env.canary(Canary::OnlyPulledQueuesBegin) {
-            is_given = false;
-        }
+        let is_given = own.readers != Readers::Choosing || !self.node.env.canary(Canary::OnlyPulledQueuesBegin);
         // The topic, the group or its start may have been deleted meanwhile.
         if is_given && self.stored(group, topic).is_some_and(|start| start.deletion == own.deletion) {
             queues.iter().zip(firsts).for_each(|(queue, first)| self.write(group, queue, first, &mut effects));
@@ -200,22 +196,16 @@ impl Starts<'_> {
         }
     }
 
-    /// Whether the group has no position here, and a start that [gives none](GroupStart::needs_commits).
-    pub(crate) fn has_outdated_start(self, group: &str, topic: &str) -> bool {
-        self.stored(group, topic).is_some_and(|start| start.needs_commits()) && !self.has_offsets(group, topic)
-    }
-
-    /// Asks the other masters for the group's start, and merges theirs with `own`. Also returns whether the group has
-    /// committed there.
+    /// Asks the other masters for the group's start, and merges theirs with `own`.
     pub(super) async fn agree(
         self,
         lane: &Lane,
         group: &str,
         topic: &str,
         own: Option<GroupStart>,
-    ) -> Result<(Option<GroupStart>, bool), BrokerError> {
+    ) -> Result<Option<GroupStart>, BrokerError> {
         if self.node.env.canary(Canary::StartNotAgreed) {
-            return Ok((own, false));
+            return Ok(own);
         }
         let log_end = self.log.store.confirmed().0;
         let elsewhere = other_starts::ask(self.node, self.tables, group, topic).await;
@@ -223,11 +213,11 @@ impl Starts<'_> {
         // unknown time. Ignore it if the consumer chooses its first offset itself, so that its own start policy applies.
         let broker_chooses = own.is_some_and(|own| own.readers == Readers::Told);
         let Some(theirs) = elsewhere.start.filter(|theirs| broker_chooses || theirs.time > BEFORE_ALL) else {
-            return Ok((own, elsewhere.has_offsets));
+            return Ok(own);
         };
         self.ensure_group(group);
         let adopted = self.adopt(lane, (group, topic), theirs, log_end).await?;
-        Ok((Some(merged(own, adopted)), elsewhere.has_offsets))
+        Ok(Some(merged(own, adopted)))
     }
 
     /// Merges another master's start with this master's, and returns the result. `log_end` is where this master's log

@@ -91,6 +91,7 @@ pub(crate) async fn admit(env: &Env, options: StoreOptions, owner: LogOwner) -> 
 }
 
 async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: Locks) -> Result<Opened, OpenError> {
+    let had_format = format::record(&*env.disk, &options.root)?;
     let exit = mark_open(env, &options.root).await?;
 
     let path = paths::checkpoint(&options.root);
@@ -163,6 +164,7 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     }
     let report = RecoveryReport {
         exit,
+        had_format,
         read_from: PhysicalOffset(recovered.plan.read_from),
         log_end: PhysicalOffset(log_end),
         records_read: recovered.end.records,
@@ -284,13 +286,12 @@ async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenE
     Ok(())
 }
 
-/// Durably creates the `abort` marker and records the format, before recovery changes anything. If the marker already
-/// existed, the last exit was unclean.
+/// Durably creates the `abort` marker, before recovery changes anything. If the marker already existed, the last exit was
+/// unclean.
 async fn mark_open(env: &Env, root: &Path) -> Result<Exit, OpenError> {
     let abort = paths::abort(root);
     let exit = if env.disk.exists(&abort) { Exit::Unclean } else { Exit::Clean };
     env.disk.open(&abort, OpenMode::CreateOrOpen).map_err(OpenError::io("make", &abort))?;
-    format::record(&*env.disk, root)?;
     env.disk.sync_dir(root).await.map_err(OpenError::io("sync", root))?;
     Ok(exit)
 }

@@ -11,6 +11,8 @@ use crate::proto::PhysicalOffset;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveryReport {
     pub exit: Exit,
+    /// False if the store is new, or its format was an earlier one.
+    pub had_format: bool,
     /// The position at which recovery began to read the log.
     pub read_from: PhysicalOffset,
     /// The log's end after recovery.

@@ -555,6 +555,7 @@ fn put_start_of_version_9(root: &std::path::Path, group: &str) {
     let start = serde_json::json!({ "time": 1, "logEnd": 0, "withYoung": true, "readers": "choosing" });
     groups["historyTable"][group] = serde_json::json!({ "starts": { "Orders": start } });
     std::fs::write(file, groups.to_string()).unwrap();
+    std::fs::remove_file(root.join("format-11")).unwrap();
 }
 
 #[tokio::test]
