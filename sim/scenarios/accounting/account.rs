@@ -234,7 +234,9 @@ impl Account {
                     Some(Fate::NotOwed | Fate::Owed | Fate::Handed | Fate::Deleted) | None => false,
                 };
                 if !is_explained {
-                    let finding = format!("the record has {miss:?}, but the fate of offset {offset} is {fate:?}");
+                    let known =
+                        fate.map_or("no message has that offset".to_owned(), |fate| format!("its message is {fate:?}"));
+                    let finding = format!("the broker records offset {offset} as missed ({miss:?}), but {known}");
                     return Err(Violation::new(NO_FALSE_MISS, finding));
                 }
             }

@@ -160,7 +160,10 @@ async fn resumed(world: World, plan: Arc<Plan>) -> Verdict {
     ensure(
         numbers(&got) == [lost],
         AT_ONCE,
-        format!("the response with {lost} was lost, and {:?} came", numbers(&got)),
+        format!(
+            "the response with #{lost} was lost, so the next receive has to bring it, but brought {:?}",
+            numbers(&got)
+        ),
     )?;
     ensure(sdk.is_ok(&calls::ack(GROUP, TOPIC, got.iter().map(calls::handle_of))).await, AT_ONCE, "an ack failed")?;
 

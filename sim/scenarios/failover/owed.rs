@@ -70,8 +70,9 @@ pub const SILENT_GROUP: Scenario = Scenario {
 }
 .reaches("sends returned to a group that had been silent");
 
+#[track_caller]
 pub(super) fn ensure(holds: bool, checker: &'static str, otherwise: impl Into<String>) -> Verdict {
-    holds.then_some(()).ok_or_else(|| Violation::new(checker, otherwise.into()))
+    if holds { Ok(()) } else { Err(Violation::new(checker, otherwise)) }
 }
 
 /// Kills a member, and starts it again once the group has a master.

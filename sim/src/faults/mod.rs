@@ -2,7 +2,7 @@
 //!
 //! A fault includes its end, such as the restart after a kill, unless [`heal`] ends all faults first. Any fault can
 //! thus be removed from a plan without changing the others. Machines are named by text (`broker-0`, `ns-1`). A fault on
-//! a machine that a plan does not have does nothing, so that shrinking can remove machines too.
+//! a machine that the run never has fails it, but only after all other checkers, so that shrinking can remove machines too.
 //!
 //! To add a kind of fault, add a variant to its family's enum, an arm to `apply`, and an entry to the family's `KINDS`.
 //! Call [`crate::marks::mattered`] with its name where it has its effect. Plans, swarm scenarios, shrinking and reports

@@ -47,6 +47,17 @@ pub(super) fn validate(fault: &Fault, brokers: usize) -> anyhow::Result<()> {
     unknown.map_or(Ok(()), |role| Err(anyhow::anyhow!("there is no role {role:?}; the roles are {}", ALL.join(", "))))
 }
 
+/// The first name in a fault that is neither a role nor a machine for which `exists` holds.
+pub(crate) fn unknown_machine(fault: &Fault, exists: impl Fn(&str) -> bool) -> Option<String> {
+    const FIELDS: [&str; 7] = ["machine", "other", "from", "to", "a", "b", "part"];
+    let mut unknown = None;
+    fault.with_values(&mut |field, value| {
+        let name = value.as_str().filter(|name| FIELDS.contains(&field) && !name.starts_with('@'));
+        unknown = unknown.take().or(name.filter(|name| !exists(name)).map(str::to_owned));
+    });
+    unknown
+}
+
 /// The machine of a name or a role.
 pub fn find(world: &World, name: &str) -> Option<NodeId> {
     world.find(name).or_else(|| holder(&*world.roles()?, name))
@@ -104,6 +115,15 @@ fn visit(field: &str, value: &mut Value, change: &mut dyn FnMut(&str, &mut Value
 mod tests {
     use super::*;
     use crate::faults::ProcessFault;
+
+    #[test]
+    fn a_misspelt_machine_is_found() {
+        let unknown = |name: &str| {
+            let kill = Fault::Process(ProcessFault::Kill { machine: name.into(), down_us: 1 });
+            unknown_machine(&kill, |name| name == "broker-0")
+        };
+        assert_eq!(["broker-0", "@master", "brokr-0"].map(unknown), [None, None, Some("brokr-0".to_owned())]);
+    }
 
     #[test]
     fn a_misspelt_role_is_refused() {

@@ -36,8 +36,9 @@ pub use tables::Tables;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::checkers::follow;
+use crate::checkers::{Violation, follow};
 use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_share_log};
+use crate::faults::role::unknown_machine;
 use crate::history::{Event, Queue, Timed};
 use crate::plan::{Plan, Work, broker_name};
 use crate::trace::What;
@@ -59,6 +60,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
         reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
     }
+    faults_named_machines(world, plan)?;
     world.note(NodeId::WORLD, What::TheRunEnds, &[], "");
     let stopped = stores::stop(world, &brokers).await?;
     world.lesser_violation().map_or(Ok(()), Err)?;
@@ -66,6 +68,19 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     // corruption.
     let mut whole = stopped.into_iter().filter(|node| !may_be_corrupt(world, &world.name(*node)));
     whole.try_for_each(|node| stores::is_sound(world, plan, node))
+}
+
+/// A fault on a misspelt machine does nothing, so its run would pass without having tested anything.
+fn faults_named_machines(world: &World, plan: &Plan) -> Verdict {
+    let planned = plan.roster().all();
+    let exists = |name: &str| planned.iter().any(|it| it == name) || world.find(name).is_some();
+    let mut faults = plan.faults.iter().map(|timed| &timed.fault).chain(&plan.lasting);
+    let Some(name) = faults.find_map(|fault| unknown_machine(fault, exists)) else { return Ok(()) };
+    let machines = Vec::from_iter(world.nodes_by_name().into_keys()).join(", ");
+    Err(Violation::new(
+        "faults name machines of the run",
+        format!("there is no machine {name:?}; the run has {machines}"),
+    ))
 }
 
 /// Checks the responses to clients, and the times of delayed deliveries, against what the brokers wrote and fsynced.

@@ -32,6 +32,9 @@ pub struct Report {
     pub checker: Option<String>,
     /// The failed checker's description of the violation.
     pub finding: Option<String>,
+    /// The failed checker's file and line.
+    #[serde(default)]
+    pub place: Option<String>,
     /// The trace lines that are most relevant to the violation.
     pub matters: Vec<String>,
     /// The messages that the finding names.
@@ -61,6 +64,7 @@ impl Report {
             began_us: outcome.began.as_micros() as u64,
             checker: violation.map(|violation| violation.checker.to_owned()),
             finding: violation.map(|violation| violation.finding.clone()),
+            place: violation.map(|violation| format!("{}:{}", violation.place.file(), violation.place.line())),
             matters: lines,
             messages,
             marks: named(marks::reached()),
@@ -100,6 +104,9 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     );
     let checker = report.checker.as_deref().unwrap_or("?");
     let _ = writeln!(text, "  broken: {checker}: {}", report.finding.as_deref().unwrap_or("?"));
+    if let Some(place) = &report.place {
+        let _ = writeln!(text, "  checked at {place}");
+    }
     let _ = writeln!(text, "  what matters:\n  {HEADER}");
     for line in &report.matters {
         let _ = writeln!(text, "  {line}");

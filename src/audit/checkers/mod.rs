@@ -37,17 +37,32 @@ pub use skipped::nothing_skipped;
 pub use soon::sends_end;
 
 /// A violation of a guarantee, found in a history.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 pub struct Violation {
     /// The name of the checker that found the violation.
     pub checker: &'static str,
     /// A description of the violation, for people.
     pub finding: String,
+    /// The checker's line of code, for the simulator's reports.
+    #[cfg(feature = "internals")]
+    pub place: &'static std::panic::Location<'static>,
 }
 
 impl Violation {
+    #[track_caller]
     pub fn new(checker: &'static str, finding: impl Into<String>) -> Violation {
-        Violation { checker, finding: finding.into() }
+        Violation {
+            checker,
+            finding: finding.into(),
+            #[cfg(feature = "internals")]
+            place: std::panic::Location::caller(),
+        }
+    }
+}
+
+impl PartialEq for Violation {
+    fn eq(&self, other: &Violation) -> bool {
+        self.checker == other.checker && self.finding == other.finding
     }
 }
 

@@ -30,8 +30,8 @@ pub async fn until(world: &World, limit: Duration, mut check: impl AsyncFnMut() 
     loop {
         let is_last = world.now() >= deadline;
         match check().await {
-            Err(Violation { checker, finding }) if is_last => {
-                return Err(Violation::new(checker, format!("after {limit:?}: {finding}")));
+            Err(violation) if is_last => {
+                return Err(Violation { finding: format!("after {limit:?}: {}", violation.finding), ..violation });
             }
             Err(_) => world.sleep((limit / 60).max(Duration::from_millis(500))).await,
             Ok(()) => return Ok(()),

@@ -68,8 +68,12 @@ pub(crate) fn judge(seen: &Seen) -> Verdict {
     }
 }
 
+#[track_caller]
 fn unless(finding: Option<String>, checker: &'static str) -> Verdict {
-    finding.map_or(Ok(()), |finding| Err(Violation::new(checker, finding)))
+    match finding {
+        Some(finding) => Err(Violation::new(checker, finding)),
+        None => Ok(()),
+    }
 }
 
 /// Returns every pair of deliveries of the same message, with the earlier delivery first.

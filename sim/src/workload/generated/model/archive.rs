@@ -137,5 +137,5 @@ impl Model {
 
 /// Reports a violation under the checker of restored backups, with the same text.
 pub(crate) fn as_restored(violation: Violation) -> Violation {
-    Violation::new(RESTORED, violation.finding)
+    Violation { checker: RESTORED, ..violation }
 }
