@@ -12,7 +12,7 @@ use crate::actors::state::{Elsewhere, Node, Tables};
 use crate::broker::groups::start::{clock_shift, merged, shifted};
 use crate::env::Millis;
 use crate::proto::body::from_slice;
-use crate::proto::body::group_history::{GroupStart, Readers};
+use crate::proto::body::group_history::Readers;
 use crate::proto::body::reports::GroupReport;
 use crate::proto::message::system::{AUTO_CREATE_TOPIC, TOOLS_GROUP};
 use crate::proto::remoting::requests::GetGroupReport;
