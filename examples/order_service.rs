@@ -10,7 +10,6 @@ use std::error::Error;
 use std::time::Duration;
 
 use metaq::client::{Action, Client, ConsumeFrom, Message, OrderlyAction, Position};
-use metaq::env::real;
 use tokio::sync::mpsc;
 
 const TOPIC: &str = "ExampleOrders";
@@ -20,7 +19,7 @@ const ORDERS: usize = 4;
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
     let nameservers = std::env::var("NAMESRV_ADDR").unwrap_or_else(|_| "127.0.0.1:9876".into());
-    let client = Client::new(&real::env(), &nameservers)?;
+    let client = Client::new(&nameservers)?;
     client.admin().create_topic(TOPIC, 4).await?;
 
     // Shipping needs the steps of an order one after the other: it consumes in order.

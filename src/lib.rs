@@ -9,10 +9,10 @@
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! use metaq::client::{Client, Message};
 //!
-//! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+//! let data = tempfile::tempdir()?;
 //! // The last argument holds broker.conf settings. This one allows sends on a nearly full disk.
-//! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-//! let client = Client::new(&env, cluster.nameserver())?;
+//! let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+//! let client = Client::new(cluster.nameserver())?;
 //! client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 //! client.close().await;
 //! cluster.stop().await?;
@@ -31,8 +31,11 @@
 // The modules are in layers: each uses only those above it. tests/tidy.rs checks that. The feature `internals` opens
 // some of them to the simulator, the tests, the benchmarks and the fuzz targets.
 mod maps;
-#[warn(missing_docs)]
+#[cfg(feature = "internals")]
+#[doc(hidden)]
 pub mod env;
+#[cfg(not(feature = "internals"))]
+mod env;
 #[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod proto;
@@ -105,7 +108,7 @@ mod server;
 pub mod audit;
 #[cfg(not(feature = "internals"))]
 mod audit;
-#[warn(missing_docs)]
+#[warn(missing_docs, missing_debug_implementations)]
 pub mod client;
 #[cfg(feature = "operations")]
 mod admin;

@@ -375,7 +375,7 @@ fn the_paths_of_fixtures_leave_room_for_a_clone_on_windows() {
 fn the_examples_name_only_what_is_public() {
     let example = include_str!("../examples/order_service.rs");
     for path in example.split("metaq::").skip(1) {
-        let is_public = ["client::", "env::real;", "env::real::env", "Embedded"].iter().any(|it| path.starts_with(it));
+        let is_public = ["client::", "Embedded"].iter().any(|it| path.starts_with(it));
         assert!(is_public, "metaq::{}", path.lines().next().unwrap());
     }
 }

@@ -2,6 +2,7 @@
 //! `MQClientInstance`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -22,7 +23,7 @@ use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
 use super::silence::Silence;
 use super::trace::Tracer;
-use crate::env::{Credentials, Env, Published, spawn};
+use crate::env::{Credentials, Env, Published, ambient, internal, spawn};
 use crate::net::Dialer;
 use crate::net::tls::Connector;
 use crate::proto::remoting::{Command, response};
@@ -41,15 +42,14 @@ const ELECTED_ROUTE_AGE_MIN: Duration = Duration::from_millis(50);
 ///
 /// ```
 /// use metaq::client::{Client, Message};
-/// use metaq::env::real;
 ///
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let nameservers = cluster.nameserver();
 /// // As in `let nameservers = "10.0.0.1:9876;10.0.0.2:9876";`
-/// let client = Client::new(&real::env(), nameservers)?;
+/// let client = Client::new(nameservers)?;
 /// let producer = client.producer("order-service").start()?;
 /// producer.send(Message::new("Orders", "a book")).await?;
 /// client.close().await;
@@ -60,6 +60,15 @@ const ELECTED_ROUTE_AGE_MIN: Duration = Duration::from_millis(50);
 #[derive(Clone)]
 pub struct Client {
     pub(super) shared: Arc<Shared>,
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client")
+            .field("id", &self.shared.id)
+            .field("nameservers", &self.shared.nameservers.addresses())
+            .finish_non_exhaustive()
+    }
 }
 
 /// The state that a client's producers, consumers and admin handles share.
@@ -96,19 +105,20 @@ impl Client {
     ///
     /// # Errors
     /// [`Error::Invalid`] if `nameservers` holds no address.
-    pub fn new(env: &Env, nameservers: &str) -> Result<Client, Error> {
-        Client::with_options(env, nameservers, ClientOptions::default())
+    pub fn new(nameservers: &str) -> Result<Client, Error> {
+        Client::with_options(nameservers, ClientOptions::default())
     }
 
     /// [`Client::new`] with credentials and TLS.
     ///
     /// # Errors
     /// [`Error::Invalid`] also if a certificate or key cannot be used.
-    pub fn with_options(env: &Env, nameservers: &str, options: ClientOptions) -> Result<Client, Error> {
-        Client::within(env, nameservers, Scope::default(), options)
+    pub fn with_options(nameservers: &str, options: ClientOptions) -> Result<Client, Error> {
+        let env = options.env.clone().unwrap_or_else(ambient);
+        Client::within(&env, nameservers, Scope::default(), options)
     }
 
-    /// A client that sees only the brokers of `scope`.
+    /// A client in `env` that sees only the brokers of `scope`.
     pub(crate) fn within(env: &Env, nameservers: &str, scope: Scope, options: ClientOptions) -> Result<Client, Error> {
         let nameservers = NameServers::parse(nameservers)?;
         let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(Error::Invalid)?;
@@ -154,9 +164,11 @@ impl Client {
         self.shared.credentials.set(Arc::new(vec![Arc::new(credentials)]));
     }
 
-    /// The [`Env`] that this client uses for time, network and disk.
-    pub fn env(&self) -> &Env {
-        &self.shared.env
+    internal! {
+        /// The [`Env`] that this client uses for time, network and disk.
+        pub fn env(&self) -> &Env {
+            &self.shared.env
+        }
     }
 
     /// Leaves all groups and closes all connections. Stop the consumers first: this does not commit their offsets.

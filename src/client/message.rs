@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
+
+use bytes::Bytes;
 
 use super::compression::UnpackError;
 use super::error::Error;
-use crate::env::Millis;
+use crate::env::{Millis, internal};
 use crate::proto::body::MessageQueue;
 use crate::proto::message::names::{self, validate_topic};
 use crate::proto::message::record::PROPERTIES_MAX;
@@ -26,7 +28,7 @@ use crate::proto::remoting::requests::PushReplyMessage;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
     pub(super) topic: String,
-    pub(super) body: Vec<u8>,
+    pub(super) body: Bytes,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) flag: i32,
     /// The id of the message that this one delivers again. Without it, the producer generates an id.
@@ -35,12 +37,12 @@ pub struct Message {
 
 impl Message {
     /// Creates a message for `topic`.
-    pub fn new(topic: impl Into<String>, body: impl Into<Vec<u8>>) -> Message {
+    pub fn new(topic: impl Into<String>, body: impl Into<Bytes>) -> Message {
         Message { topic: topic.into(), body: body.into(), properties: BTreeMap::new(), flag: 0, kept_id: None }
     }
 
     /// Replaces the body.
-    pub fn with_body(self, body: impl Into<Vec<u8>>) -> Message {
+    pub fn with_body(self, body: impl Into<Bytes>) -> Message {
         Message { body: body.into(), ..self }
     }
 
@@ -72,8 +74,8 @@ impl Message {
     }
 
     /// Delivers the message at `time`, rounded up to a whole second; at once if that time has passed.
-    pub fn deliver_at(self, time: Millis) -> Message {
-        self.property(properties::TIMER_DELIVER_MS, time.0.to_string())
+    pub fn deliver_at(self, time: SystemTime) -> Message {
+        self.property(properties::TIMER_DELIVER_MS, Millis::from(time).0.to_string())
     }
 
     /// Sets the priority, for a topic of type `PRIORITY`. The broker stores the message in the queue with that number, or
@@ -115,7 +117,7 @@ impl Message {
     }
 
     /// The body.
-    pub fn body(&self) -> &[u8] {
+    pub fn body(&self) -> &Bytes {
         &self.body
     }
 
@@ -165,7 +167,7 @@ pub struct Received {
     /// Its offset in that queue.
     pub offset: i64,
     /// The decompressed body. If decompression failed, the body as received; see `body_error`.
-    pub body: Vec<u8>,
+    pub body: Bytes,
     /// Why the body could not be decompressed.
     pub body_error: Option<UnpackError>,
     /// Its properties in wire format; see [`Received::property`].
@@ -173,9 +175,9 @@ pub struct Received {
     /// How many times it has been retried.
     pub reconsume_times: i32,
     /// When the producer created it, by the producer's clock.
-    pub born_at: Millis,
+    pub born_at: SystemTime,
     /// When the broker stored it, by the broker's clock.
-    pub stored_at: Millis,
+    pub stored_at: SystemTime,
     /// The producer's address.
     pub born_host: SocketAddr,
     /// The address of the broker that stored it.
@@ -191,10 +193,11 @@ pub struct Received {
 }
 
 impl Received {
-    /// Copies a message out of a record of broker `broker`.
-    #[doc(hidden)]
-    pub fn of_record(broker: &str, record: &RecordView<'_>) -> Received {
-        Origin::new(broker, record).message(record).into_unpacked()
+    internal! {
+        /// Copies a message out of a record of broker `broker`.
+        pub fn of_record(broker: &str, record: &RecordView<'_>) -> Received {
+            Origin::new(broker, record).message(record).into_unpacked()
+        }
     }
 
     fn new(topic: Arc<str>, queue: Arc<MessageQueue>, properties: String, record: &RecordView<'_>) -> Received {
@@ -202,12 +205,13 @@ impl Received {
             topic,
             queue,
             offset: record.queue_offset().0 as i64,
-            body: record.body().to_vec(),
+            // A slice of the response would keep all of it in memory, beyond what flow control counts.
+            body: Bytes::copy_from_slice(record.body()),
             body_error: deferred(record.sys_flag()),
             properties,
             reconsume_times: record.reconsume_times(),
-            born_at: record.born_timestamp(),
-            stored_at: record.store_timestamp(),
+            born_at: record.born_timestamp().into(),
+            stored_at: record.store_timestamp().into(),
             born_host: record.born_host(),
             store_host: record.store_host(),
             physical_offset: record.physical_offset().0 as i64,
@@ -230,12 +234,12 @@ impl Received {
             topic: topic.as_str().into(),
             queue: Arc::new(MessageQueue { topic, broker_name: String::new(), queue_id: header.queue_id }),
             offset: 0,
-            body: body.to_vec(),
+            body: Bytes::copy_from_slice(body),
             body_error: deferred(header.sys_flag),
             properties: header.properties.as_deref().unwrap_or_default().to_owned(),
             reconsume_times: header.reconsume_times,
-            born_at: Millis(header.born_timestamp),
-            stored_at: Millis(header.store_timestamp),
+            born_at: Millis(header.born_timestamp).into(),
+            stored_at: Millis(header.store_timestamp).into(),
             born_host: host(&header.born_host),
             store_host: host(&header.store_host),
             physical_offset: 0,
@@ -267,7 +271,7 @@ impl Received {
 
     /// A sort key that puts the oldest message first: the store time, then the position in the commit log.
     pub(crate) fn order(&self) -> (Millis, i64) {
-        (self.stored_at, self.physical_offset)
+        (self.stored_at.into(), self.physical_offset)
     }
 
     /// The value of a property.

@@ -10,10 +10,10 @@
 //!
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+//! let data = tempfile::tempdir()?;
 //! // The last argument holds broker.conf settings. This one allows sends on a nearly full disk.
-//! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-//! let client = Client::new(&env, cluster.nameserver())?;
+//! let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+//! let client = Client::new(cluster.nameserver())?;
 //!
 //! let producer = client.producer("shop").start()?;
 //! producer.send(Message::new("Orders", "a book")).await?;
@@ -21,7 +21,7 @@
 //! let billing = client.pull_consumer("billing").subscribe("Orders", "*");
 //! let mut consumer = billing.consume_from(ConsumeFrom::First).start().await?;
 //! let messages = consumer.poll(Duration::from_secs(5)).await?;
-//! assert_eq!(messages[0].body, b"a book");
+//! assert_eq!(messages[0].body, "a book");
 //!
 //! consumer.close().await;
 //! client.close().await;
@@ -78,21 +78,18 @@ mod trace;
 mod unpacking;
 
 pub use crate::env::Credentials;
-pub use crate::proto::body::client::ConsumeResult;
 pub use crate::proto::body::group::{CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicyType};
-pub use crate::proto::body::stats::BrokerStatsItem;
 pub use crate::proto::body::{
-    BrokerData, BrokerStatsData, ClusterInfo, Connection, ConsumeFromWhere, ConsumeMessageDirectlyResult, ConsumeType,
-    ConsumerConnection, GroupRetryPolicy, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo, MessageModel,
-    MessageQueue, MessageRequestMode, OffsetWrapper, ProducerConnection, QueueData, SetMessageRequestModeRequestBody,
-    SimpleSubscriptionData, SubscriptionGroupConfig, TopicConfig, TopicFilterType, TopicOffset, TopicRouteData,
-    TopicStatsTable,
+    BrokerData, ClusterInfo, Connection, ConsumeFromWhere, ConsumeType, ConsumerConnection, GroupRetryPolicy,
+    MessageModel, MessageQueue, OffsetWrapper, ProducerConnection, QueueData, SimpleSubscriptionData,
+    SubscriptionGroupConfig, TopicConfig, TopicFilterType, TopicOffset, TopicRouteData, TopicStatsTable,
 };
 pub use crate::proto::filter::{ExpressionType, SubscriptionData};
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub use crate::proto::remoting::Reason;
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
 pub(crate) use admin::{Controllers, IN_FLIGHT, KnownGroups, RunningInfo, Wanted};
+pub use bytes::Bytes;
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::silence::Silence;
-use crate::env::{Credentials, OnBehalf};
+use crate::env::{Credentials, Env, OnBehalf};
 use crate::net::tls::{self, KeyFiles};
 
 /// Credentials and TLS for [`Client::with_options`](super::Client::with_options). The default has neither.
@@ -14,13 +14,13 @@ use crate::net::tls::{self, KeyFiles};
 ///
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+/// # let data = tempfile::tempdir()?;
 /// # let settings = "tls.server.mode=enforcing\nauthenticationEnabled=true\ndiskSpaceEnoughBytes=1\n\
 /// #     initAuthenticationUser={\"username\":\"shop\",\"password\":\"an example\"}";
-/// # let cluster = metaq::Embedded::start(&env, data.path(), settings).await?;
+/// # let cluster = metaq::Embedded::start(data.path(), settings).await?;
 /// # let (nameservers, secret, ca) = (cluster.nameserver(), "an example", data.path().join("tls/cert.pem"));
 /// let options = ClientOptions::new().credentials(Credentials::new("shop", secret)).tls(TlsOptions::new().ca_file(ca));
-/// let client = Client::with_options(&env, nameservers, options)?;
+/// let client = Client::with_options(nameservers, options)?;
 /// client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// # client.close().await;
 /// # cluster.stop().await?;
@@ -35,6 +35,8 @@ pub struct ClientOptions {
     pub(crate) on_behalf: Option<OnBehalf>,
     /// The record of unresponsive NameServers, if several clients of one command share it.
     pub(crate) silence: Option<Arc<Silence>>,
+    /// Replaces the ambient `Env`.
+    pub(crate) env: Option<Env>,
 }
 
 impl ClientOptions {
@@ -51,6 +53,13 @@ impl ClientOptions {
     /// Uses TLS to NameServers and brokers.
     pub fn tls(self, tls: TlsOptions) -> ClientOptions {
         ClientOptions { tls: Some(tls.0), ..self }
+    }
+
+    /// Runs the client on a simulated machine, or on one with injected faults.
+    #[cfg(feature = "internals")]
+    #[doc(hidden)]
+    pub fn env(self, env: &Env) -> ClientOptions {
+        ClientOptions { env: Some(env.clone()), ..self }
     }
 }
 
@@ -86,7 +95,7 @@ impl TlsOptions {
     #[doc(hidden)]
     pub async fn secure(
         self,
-        env: &crate::env::Env,
+        env: &Env,
         stream: Box<dyn crate::env::Stream>,
         address: &str,
     ) -> std::io::Result<Box<dyn crate::env::Stream>> {

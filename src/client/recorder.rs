@@ -3,6 +3,7 @@
 //! Up to [`GATHERED_MAX`] events are buffered. They are written every 100 ms, when the buffer is full, and before each
 //! offset commit. So no broker knows of progress that the history lacks.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -16,7 +17,7 @@ use super::{Client, MessageQueue};
 use crate::audit::file::{Block, Consumer, Entry, FILE_LEN_MAX, Zero, encode};
 use crate::audit::history::{Event, Place, Queue};
 use crate::audit::mark::{FOREIGN, Fingerprint, PROPERTY, number};
-use crate::env::{Env, File, OpenMode, spawn};
+use crate::env::{Env, File, OpenMode, ambient, internal, spawn};
 use crate::proto::message::{DelayLevels, delay_levels, properties};
 
 /// The most events that are buffered before a write.
@@ -33,11 +34,11 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// # use metaq::client::{Message, Recorder};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// let history = data.path().join("orders.history");
-/// let recorder = Recorder::create(client.env(), &history)?;
+/// let recorder = Recorder::create(&history)?;
 /// client.record(&recorder)?;
 /// client.producer("order-service").start()?.send(Message::new("Orders", "a book")).await?;
 /// recorder.close()?;
@@ -50,6 +51,12 @@ const PERIOD: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub struct Recorder {
     inner: Arc<Inner>,
+}
+
+impl fmt::Debug for Recorder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Recorder").field("path", &self.inner.path).finish_non_exhaustive()
+    }
 }
 
 struct Inner {
@@ -94,7 +101,8 @@ impl Recorder {
     ///
     /// # Errors
     /// [`Error::File`] if it cannot be created.
-    pub fn create(env: &Env, path: impl AsRef<Path>) -> Result<Recorder, Error> {
+    pub fn create(path: impl AsRef<Path>) -> Result<Recorder, Error> {
+        let env = ambient();
         let path = path.as_ref().to_owned();
         let made = env.disk.open(&path, OpenMode::CreateNew);
         let file = made.map_err(|error| Error::File(format!("cannot create history {}: {error}", path.display())))?;
@@ -106,14 +114,15 @@ impl Recorder {
         output.write(&first).map_err(|error| Error::File(format!("history {}: {error}", path.display())))?;
         let inner =
             Arc::new(Inner { env: env.clone(), id, name, path, gathered: Mutex::default(), file: Mutex::new(output) });
-        spawn(flush_periodically(Arc::downgrade(&inner), env.clone()));
+        spawn(flush_periodically(Arc::downgrade(&inner), env));
         Ok(Recorder { inner })
     }
 
-    /// Records an event from outside this library's producers and consumers.
-    #[doc(hidden)]
-    pub fn add(&self, event: Event) {
-        self.add_all([event]);
+    internal! {
+        /// Records an event from outside this library's producers and consumers.
+        pub fn add(&self, event: Event) {
+            self.add_all([event]);
+        }
     }
 
     /// Records a message found by the final read of a queue.

@@ -59,7 +59,7 @@ impl Allowance {
         let (body, body_error) = match unpack_within(message.sys_flag, &message.body, self.0.min(UNPACKED_MAX)) {
             Ok(body) => {
                 self.0 -= body.len() as u64;
-                (body, None)
+                (body.into_boxed_slice().into(), None)
             }
             Err(UnpackError::TooLong) if self.0 < UNPACKED_MAX => return Cow::Borrowed(message),
             Err(error) => (message.body.clone(), Some(error)),

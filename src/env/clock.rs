@@ -2,7 +2,7 @@
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use futures::future::BoxFuture;
 use pin_project_lite::pin_project;
@@ -22,6 +22,23 @@ impl Millis {
     /// This time moved by `millis`, which may be negative.
     pub fn plus(self, millis: i64) -> Millis {
         Millis(self.0.saturating_add(millis))
+    }
+}
+
+impl From<Millis> for SystemTime {
+    fn from(Millis(ms): Millis) -> SystemTime {
+        let distance = Duration::from_millis(ms.unsigned_abs());
+        if ms < 0 { SystemTime::UNIX_EPOCH - distance } else { SystemTime::UNIX_EPOCH + distance }
+    }
+}
+
+impl From<SystemTime> for Millis {
+    /// Drops the fraction of a millisecond. A time beyond the range becomes the range's nearest end.
+    fn from(time: SystemTime) -> Millis {
+        match time.duration_since(SystemTime::UNIX_EPOCH) {
+            Ok(after) => Millis(i64::try_from(after.as_millis()).unwrap_or(i64::MAX)),
+            Err(before) => Millis(i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |ms| -ms)),
+        }
     }
 }
 
@@ -90,5 +107,18 @@ impl<F: Future> Future for Timeout<'_, F> {
         // Create the timer only now: most work is ready at once, and a timer costs more than polling it.
         let timer = this.timer.get_or_insert_with(|| this.clock.sleep(*this.limit));
         timer.as_mut().poll(cx).map(|()| None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_timestamp_survives_the_conversion_to_system_time() {
+        for ms in [i64::MIN, -1, 0, 1_700_000_000_456, i64::MAX] {
+            assert_eq!(Millis::from(SystemTime::from(Millis(ms))), Millis(ms));
+        }
+        assert_eq!(Millis::from(SystemTime::from(Millis(i64::MAX)) + Duration::from_secs(1)), Millis(i64::MAX));
     }
 }

@@ -54,48 +54,61 @@ pub(crate) use slow_syncs::{SlowSync, SlowSyncs};
 pub(crate) use supervision::{StartError, TaskScope, catch_panic, isolate_connection, spawn_actor};
 pub(crate) use task::spawn;
 
-pub use clock::Millis;
-#[doc(hidden)]
+pub use bucket::{Bucket, BucketCall, BucketError, Listed};
+pub use clock::{Clock, Millis};
+pub use disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
+pub use faults::{BuggifySite, Canaries, Canary, Faults};
+pub use futures::future::BoxFuture;
 pub use identity::Credentials;
+#[cfg(feature = "sim")]
+pub use invariants::mute_invariants;
+pub use log_limit::{LogLimit, Pass};
 #[cfg(feature = "internals")]
-pub use internals::*;
-#[cfg(not(feature = "internals"))]
-pub(crate) use internals::*;
+pub use marks::listen;
+pub use marks::{MARKS, is_listed, reached};
+pub use net::{ConnectionId, Executor, Listener, Net, Stream};
+pub use points::Point;
+pub use rng::Rng;
+pub use thresholds::Threshold;
 
-/// What the simulator and the tests implement or call, and no program does.
-mod internals {
-    pub use super::bucket::{Bucket, BucketCall, BucketError, Listed};
-    pub use super::clock::Clock;
-    pub use super::disk::{DirEntry, Disk, FOLIO_MAX, File, FileLock, Mapping, Metadata, OpenMode, Space};
-    pub use super::faults::Faults;
-    pub use super::faults::{BuggifySite, Canaries, Canary};
-    #[cfg(feature = "sim")]
-    pub use super::invariants::mute_invariants;
-    pub use super::log_limit::{LogLimit, Pass};
-    #[cfg(feature = "internals")]
-    pub use super::marks::listen;
-    pub use super::marks::{MARKS, is_listed, reached};
-    pub use super::points::Point;
-    pub use super::rng::Rng;
-    pub use super::thresholds::Threshold;
-    pub use crate::env::net::{ConnectionId, Executor, Listener, Net, Stream};
-    pub use futures::future::BoxFuture;
+/// Declares a function that the simulator or the tests call, and no program does. It is public with the feature
+/// `internals`, and otherwise private to the crate.
+macro_rules! internal {
+    ($(#[$attribute:meta])* pub $($function:tt)*) => {
+        #[cfg(feature = "internals")]
+        #[doc(hidden)]
+        $(#[$attribute])*
+        pub $($function)*
+
+        #[cfg(not(feature = "internals"))]
+        $(#[$attribute])*
+        pub(crate) $($function)*
+    };
+}
+pub(crate) use internal;
+
+/// The [`Env`] of a client, a recorder or an embedded cluster that a program creates.
+#[cfg(feature = "client")]
+pub(crate) fn ambient() -> Env {
+    real::env()
+}
+
+/// The simulator's own build has no access to the operating system, so each caller passes its [`Env`].
+#[cfg(not(feature = "client"))]
+pub(crate) fn ambient() -> Env {
+    panic!("metaq was built without the feature `client`")
 }
 
 /// One node's access to the operating system, real or simulated. Cheap to clone.
 #[derive(Clone)]
 pub struct Env {
     /// The node's clocks and timers.
-    #[doc(hidden)]
     pub clock: Arc<dyn Clock>,
     /// The node's network.
-    #[doc(hidden)]
     pub net: Arc<dyn Net>,
     /// The node's file system.
-    #[doc(hidden)]
     pub disk: Arc<dyn Disk>,
     /// The node's source of random numbers.
-    #[doc(hidden)]
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
     /// A simulated bucket, used instead of the S3 server that `tieredStoreUrl` names.
@@ -113,9 +126,14 @@ pub struct Env {
     pub(crate) identity: Option<Arc<dyn Identity>>,
 }
 
+impl std::fmt::Debug for Env {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Env").finish_non_exhaustive()
+    }
+}
+
 impl Env {
     /// An environment without injected faults and without a limit of open files.
-    #[doc(hidden)]
     pub fn new(clock: Arc<dyn Clock>, net: Arc<dyn Net>, disk: Arc<dyn Disk>, rng: Arc<dyn Rng>) -> Self {
         Env {
             clock,
@@ -135,7 +153,7 @@ impl Env {
     }
 
     /// The same environment with a limit of open files of its own, shared by all servers that start with it or a clone.
-    /// A program that embeds a server and needs many files itself passes what it can spare.
+    #[cfg(feature = "internals")]
     pub fn with_open_files_max(mut self, files: usize) -> Self {
         self.descriptors = Descriptors::new(move || files);
         self
@@ -196,7 +214,6 @@ impl Env {
 
     /// True if the planted bug `canary` is switched on. Constant `false` in the shipped build.
     #[inline]
-    #[doc(hidden)]
     pub fn canary(&self, canary: Canary) -> bool {
         cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.canary(canary))
     }

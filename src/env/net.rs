@@ -76,7 +76,6 @@ pub trait Stream: Send + Unpin + 'static {
     }
 
     /// The connection slot that the listener gave this stream, if it is an accepted client connection.
-    #[doc(hidden)]
     fn seat(&self) -> Option<super::ConnectionSlot> {
         None
     }

@@ -34,6 +34,6 @@ pub fn message_line(bytes: &[u8]) -> bool {
     assert_eq!(Content::parse(line.to_string().as_bytes()).as_ref(), Ok(&content));
 
     let body = content.body.clone();
-    assert_eq!(content.fill(&Message::new("Orders", "")).body(), body);
+    assert_eq!(content.fill(&Message::new("Orders", "")).body(), &body);
     true
 }

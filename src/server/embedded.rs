@@ -15,7 +15,7 @@ use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::pins::Pins;
 use crate::config::{properties, values};
-use crate::env::{Env, TaskScope};
+use crate::env::{Env, TaskScope, ambient, internal};
 
 /// Settings for small files, since a test does not need segments of a gigabyte.
 pub(super) const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
@@ -30,10 +30,10 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// use metaq::client::{Client, Message};
 ///
-/// let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+/// let data = tempfile::tempdir()?;
 /// let settings = "enablePropertyFilter=true\ndiskSpaceEnoughBytes=1";
-/// let cluster = metaq::Embedded::start(&env, data.path(), settings).await?;
-/// let client = Client::new(&env, cluster.nameserver())?;
+/// let cluster = metaq::Embedded::start(data.path(), settings).await?;
+/// let client = Client::new(cluster.nameserver())?;
 /// let sent = client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// assert_eq!(sent.offset, 0);
 /// client.close().await;
@@ -58,8 +58,15 @@ impl Embedded {
     ///
     /// # Errors
     /// If the settings are invalid, or one of the servers cannot start.
-    pub async fn start(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
-        TaskScope::nested().run(&*env.clock, Box::pin(Embedded::start_in_scope(env, data, settings))).await?
+    pub async fn start(data: impl AsRef<Path>, settings: &str) -> Result<Embedded> {
+        Embedded::start_in(&ambient(), data.as_ref(), settings).await
+    }
+
+    internal! {
+        /// [`Embedded::start`] on a simulated machine, or on one with injected faults.
+        pub async fn start_in(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
+            TaskScope::nested().run(&*env.clock, Box::pin(Embedded::start_in_scope(env, data, settings))).await?
+        }
     }
 
     async fn start_in_scope(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {

@@ -105,7 +105,7 @@ impl Service for BuggyService {
 #[tokio::test]
 async fn a_panic_under_the_supervisor_of_the_neighbours_actor_fails_an_embedded_cluster() {
     let data = tempfile::tempdir().unwrap();
-    let cluster = Embedded::start(&real::env(), data.path(), SETTINGS).await.unwrap();
+    let cluster = Embedded::start(data.path(), SETTINGS).await.unwrap();
     let neighbours = cluster.broker.backend().tables.neighbours.clone();
     in_time(neighbours.next_round()).await;
     assert_eq!(cluster.failed().now_or_never(), None);
@@ -166,7 +166,7 @@ async fn a_panic_in_a_request_closes_and_cleans_up_only_its_connection() {
 async fn a_panic_in_a_cold_read_goes_to_its_caller_and_not_to_the_server() {
     let env = real::env();
     let data = tempfile::tempdir().unwrap();
-    let cluster = Embedded::start(&env, data.path(), SETTINGS).await.unwrap();
+    let cluster = Embedded::start(data.path(), SETTINGS).await.unwrap();
     let lane = cluster.broker.backend().log.cold_reads.lane(None);
     let tasks = TaskScope::nested();
     let read = catch_panic(Box::pin(lane.run::<()>(|| panic!("a bug"))));

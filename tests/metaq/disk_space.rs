@@ -14,8 +14,8 @@ async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() 
     let data = TempDir::new().unwrap();
     let leave_gib = |free: u64| *faults.space.lock() = Some(Space { total: 1 << 40, available: free << 30 });
     leave_gib(50);
-    let cluster = Embedded::start(&env, data.path(), "cleanResourceInterval=100").await.unwrap();
-    let client = Client::new(&env, cluster.nameserver()).unwrap();
+    let cluster = Embedded::start_in(&env, data.path(), "cleanResourceInterval=100").await.unwrap();
+    let client = Client::new(cluster.nameserver()).unwrap();
     let producer = client.producer("shop").start().unwrap();
     let send = async || producer.send(Message::new("Orders", "a book")).await.map_err(|error| error.to_string());
     let tools = Tools::new(cluster.nameserver());

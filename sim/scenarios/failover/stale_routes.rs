@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, join, select};
-use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, Producer, PullConsumer};
+use metaq::client::{ConsumeFrom, Message, MessageQueue, Producer, PullConsumer};
 use metaq::proto::body::{ConsumerConnection, from_slice};
 use metaq::proto::controller::Order;
 use metaq::proto::remoting::{Command, request, response};
@@ -19,6 +19,7 @@ use crate::client::requests::{self, Pull, SendMessage};
 use crate::client::{Remote, Routes};
 use crate::draft::Draft;
 use crate::history::{Event, Queue};
+use crate::kit::library::client_in;
 use crate::payload::body_of;
 use crate::plan::{Plan, broker_name};
 use crate::scenarios::Scenario;
@@ -123,7 +124,7 @@ async fn standby(world: World, plan: Arc<Plan>) -> Verdict {
 async fn library(world: World, plan: Arc<Plan>) -> Verdict {
     let stage = start(&world, &plan).await?;
     let workload = stage.begin();
-    let client = Client::new(&world.env(stage.clients.admin), &stage.nameservers().join(";")).expect("addresses");
+    let client = client_in(&world.env(stage.clients.admin), &stage.nameservers().join(";"));
     let producer = client.producer("producers").start().expect("the only one");
     let consumer = client.pull_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First).start().await;
     let mut consumer = consumer.map_err(|error| Violation::new(FOLLOWS, error.to_string()))?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumerBuilder};
+use metaq::client::{Action, ConsumeFrom, Message, PushConsumerBuilder};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::bounds::Bounds;
@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::draws::spread;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::until;
 use crate::kit::library::members::{SETTLE, number_of, place_of};
 use crate::payload::body_of;
@@ -126,7 +127,7 @@ fn send_backlog(world: &World, cluster: &Cluster) -> madsim::task::JoinHandle<()
     let world = world.clone();
     let nameservers = cluster.nameserver_addresses().join(";");
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let producer = client.producer("backlog").start().expect("the only one");
         for _ in 0..BACKLOG / 20 {
             let numbers: Vec<u64> = (0..20).map(|_| world.next_message()).collect();
@@ -145,7 +146,7 @@ fn produce(world: &World, cluster: &Cluster, index: u64, pace_ms: u64) -> madsim
     let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(&format!("producer {index}"));
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let producer = client.producer("producers").start().expect("the only one");
         let mut stored = 0;
         for _ in 0..COUNT {
@@ -168,7 +169,7 @@ fn consume(world: &World, nameservers: &str, node: NodeId, group: usize) {
     let nameservers = nameservers.to_owned();
     sometimes!(world.incarnation(node) > 1, "a member with a filter came back after a kill");
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let listener = world.clone();
         let listen = move |message: Arc<metaq::client::Received>| {
             let world = listener.clone();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Client, Message};
+use metaq::client::Message;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::properties::{self, CLUSTER, CORRELATION_ID, REPLY_TO_CLIENT};
 use metaq::proto::message::record::{BodyCrc, iterate};
@@ -13,6 +13,7 @@ use metaq::proto::remoting::{Command, request};
 use crate::checkers::Violation;
 use crate::client::requests::{self, Pull, SendMessage};
 use crate::cluster::Cluster;
+use crate::kit::library::client_in;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -53,11 +54,11 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let env = world.env(node);
     let nameservers = cluster.nameserver_addresses().join(";");
     let asker = world.spawn(node, async move {
-        let client = Client::new(&env, &nameservers).expect("the addresses are fine");
+        let client = client_in(&env, &nameservers);
         let producer = client.producer("asker").start().expect("the only one");
         for number in 0..REQUESTS {
-            let reply = producer.request(Message::new(QUESTIONS, number.to_be_bytes()), LIMIT).await;
-            if !reply.as_ref().is_ok_and(|reply| reply.body == number.to_be_bytes()) {
+            let reply = producer.request(Message::new(QUESTIONS, number.to_be_bytes().to_vec()), LIMIT).await;
+            if !reply.as_ref().is_ok_and(|reply| reply.body[..] == number.to_be_bytes()) {
                 return Err(Violation::new(REACHES, format!("request {number} got {reply:?}")));
             }
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Action, Client, ConsumeFrom, Message};
+use metaq::client::{Action, ConsumeFrom, Message};
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use parking_lot::Mutex;
 
@@ -13,6 +13,7 @@ use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::kit::draws::spread;
+use crate::kit::library::client_in;
 use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::sometimes;
@@ -89,20 +90,20 @@ fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>
     let asked = Arc::clone(asked);
     let mut random = world.random(&format!("asker {index}"));
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let producer = client.producer(format!("asker-{index}")).start().expect("the only one");
         for _ in 0..REQUESTS_EACH {
             let number = world.next_message();
             asked.lock().sent.insert(number);
             let began = world.now();
-            let reply = producer.request(Message::new(TOPIC, number.to_be_bytes()), LIMIT).await;
+            let reply = producer.request(Message::new(TOPIC, number.to_be_bytes().to_vec()), LIMIT).await;
             let took = world.now() - began;
             if took > LIMIT + SLACK {
                 world.violated(Violation::new("requests end in time", format!("one took {took:?}: {reply:?}")));
             }
             if let Ok(reply) = reply {
                 asked.lock().replied += 1;
-                if reply.body != number.to_be_bytes() {
+                if reply.body[..] != number.to_be_bytes() {
                     let finding = format!("{number} was asked, and {:?} replied", reply.body);
                     world.violated(Violation::new("each request gets its own reply", finding));
                 }
@@ -120,7 +121,7 @@ fn reply(world: &World, nameservers: &str, node: NodeId, asked: &Arc<Mutex<Asked
     let asked = Arc::clone(asked);
     sometimes!(world.incarnation(node) > 1, "a replier came back after a kill");
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let producer = client.producer("repliers").start().expect("the only one");
         let listener = world.clone();
         let replier = producer.clone();

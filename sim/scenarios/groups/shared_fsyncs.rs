@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Action, Client, ConsumeFrom};
+use metaq::client::{Action, ConsumeFrom};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 use metaq::env::Point;
 use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
@@ -19,6 +19,7 @@ use crate::client::peer::{Peer, pull_one, subscriber};
 use crate::client::requests::{self, Pop, SendMessage};
 use crate::faults::{Fault, PointFault};
 use crate::history::Message;
+use crate::kit::library::client_in;
 use crate::kit::operator::Operator;
 use crate::ledger::Record;
 use crate::payload::body_of;
@@ -206,8 +207,7 @@ impl Bench {
     async fn fail_batches(&mut self, group: &str) -> Verdict {
         let world = self.stage.world.clone();
         let failed = |error: metaq::client::Error| Violation::new(SHARES, error.to_string());
-        let client =
-            Client::new(&world.env(world.add_node(group)), &self.stage.nameservers().join(";")).map_err(failed)?;
+        let client = client_in(&world.env(world.add_node(group)), &self.stage.nameservers().join(";"));
         let builder = client.push_consumer(group).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First).pull_batch(32);
         let consumer = builder.concurrently_in_batches(32, |_| ready(Action::DeadLetter)).await.map_err(failed)?;
         self.copies(&dlq_topic(group), world.sleep(5 * SECOND).map(Ok)).await?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join;
-use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction};
+use metaq::client::{ConsumeFrom, Message, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
 use parking_lot::Mutex;
 
@@ -16,6 +16,7 @@ use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::kit::library::client_in;
 use crate::kit::library::converge::converge;
 use crate::kit::library::members::{Listening, Member};
 use crate::kit::library::producers::produce;
@@ -61,7 +62,7 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
         let finished = Arc::clone(&finished);
         let world = world.clone();
         world.clone().spawn(node, async move {
-            let client = Client::new(&env, &addresses).expect("the addresses are fine");
+            let client = client_in(&env, &addresses);
             let producer = client.producer("producers").start().expect("the only one");
             let sent = producer.send_with(Message::new(TOPIC, "a"), |_, _| 0).await.expect("no fault yet");
             producer.send_to(Message::new(TOPIC, "b"), &sent.queue).await.expect("no fault yet");

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join;
-use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
+use metaq::client::{Message, MessageQueue, Producer, Sent};
 
 use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::exact::at_step;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::until;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
@@ -65,7 +66,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let bounds = Bounds::of(&plan);
     routes_are_true(&cluster, bounds.registered).await?;
     begin_faults(&world, &plan);
-    let client = Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
+    let client = client_in(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";"));
     let producer = client.producer("producers").start().expect("the only one");
 
     let mut counts: BTreeMap<MessageQueue, u32> = BTreeMap::new();

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{Either, join, select};
-use metaq::client::Client;
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::kit::draws::spread;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::converge;
 use crate::kit::library::members::{LISTENER_FAILS, Listening, Member, Owners, commits_are_consumed, long_call_of};
 use crate::kit::library::producers::{produce, produce_gathered};
@@ -218,7 +218,7 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
 /// Compares the group's offsets with what it has consumed, once in each period of commits, until they disagree.
 async fn audit_commits(cluster: &Cluster, listening: &Listening) -> Violation {
     let world = &cluster.world;
-    let admin = Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
+    let admin = client_in(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";"));
     let failing = matches!(listening, Listening::Concurrently(1..));
     loop {
         world.sleep(Duration::from_secs(5)).await;

@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
 use crate::kit::exact::{DISK_SLACK, at_step};
+use crate::kit::library::client_in;
 use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::kit::library::members::{consumed, judge_group};
 use crate::plan::Plan;
@@ -243,7 +244,7 @@ impl Group {
         let mode = self.mode;
         let allocation = self.allocation.clone();
         world.clone().spawn(node, async move {
-            let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+            let client = client_in(&world.env(node), &nameservers);
             // The client stays open afterwards, so the consumer itself has to leave the group.
             if let Err(error) = consume(&world, node, &client, (mode, allocation), asked_to_stop).await {
                 world.violated(Violation::new("a member starts", error.to_string()));
@@ -260,8 +261,7 @@ impl Group {
         let target = end - self.random.between(1, 6);
         let since = world.history().events().len();
         let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: cluster.broker_name(0), queue_id: 0 };
-        let tool =
-            Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
+        let tool = client_in(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";"));
         let asked = tool.admin().reset_queue(GROUP, &queue, target as i64).await;
         asked.map_err(|error| Violation::new("an administrator's request is carried out", error.to_string()))?;
         world.sleep(PROMPTLY * 2).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join_all;
-use metaq::client::{Action, Client, ConsumeFrom, PushConsumer, PushConsumerBuilder};
+use metaq::client::{Action, ConsumeFrom, PushConsumer, PushConsumerBuilder};
 use metaq::env::Millis;
 
 use crate::checkers::Violation;
@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
 use crate::kit::exact::at_step;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::admin_at;
 use crate::kit::library::members::{number_of, place_of};
 use crate::plan::Plan;
@@ -150,14 +151,14 @@ fn run(world: &World, node: NodeId, nameservers: String, time: Millis) {
     let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let builder = |group: &str, from| client.push_consumer(group).subscribe(TOPIC, "*").consume_from(from);
         let machine = world.name(node);
         let mut builders =
             vec![(&*machine, builder("everybody", ConsumeFrom::First).broadcasting().local_offsets("/data"))];
         if machine == MACHINES[0] {
             let starts =
-                [("first", ConsumeFrom::First), ("last", ConsumeFrom::Last), ("timed", ConsumeFrom::Time(time))];
+                [("first", ConsumeFrom::First), ("last", ConsumeFrom::Last), ("timed", ConsumeFrom::Time(time.into()))];
             builders.extend(starts.map(|(group, from)| (group, builder(group, from))));
         }
         let mut consumers = Vec::new();
@@ -174,7 +175,7 @@ fn run(world: &World, node: NodeId, nameservers: String, time: Millis) {
 async fn subscriptions(cluster: &Cluster) -> Verdict {
     let world = &cluster.world;
     let node = cluster.admin;
-    let client = Client::new(&world.env(node), &cluster.nameserver_addresses().join(";")).expect("addresses");
+    let client = client_in(&world.env(node), &cluster.nameserver_addresses().join(";"));
     let builder = |group, tags| client.push_consumer(group).subscribe(TOPIC, tags).consume_from(ConsumeFrom::First);
     let check = async |name, expected: &[Message], when| {
         world.sleep(SOON).await;

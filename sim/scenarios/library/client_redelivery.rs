@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::pending;
-use metaq::client::{Action, Client, ConsumeFrom, Error, OrderlyAction, Received};
+use metaq::client::{Action, ConsumeFrom, Error, OrderlyAction, Received};
 use metaq::proto::body::SubscriptionGroupConfig;
 use parking_lot::Mutex;
 
@@ -16,6 +16,7 @@ use crate::client::peer::pull_one;
 use crate::client::requests::Pull;
 use crate::cluster::Cluster;
 use crate::kit::exact::DISK_SLACK;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::admin_at;
 use crate::kit::library::members::number_of;
 use crate::plan::Plan;
@@ -176,7 +177,7 @@ async fn consume(
     retries: usize,
     calls: Calls,
 ) -> Result<std::convert::Infallible, Error> {
-    let client = Client::new(&world.env(node), &nameservers)?;
+    let client = client_in(&world.env(node), &nameservers);
     let retry_queue_nums = world.random("retry queues").between(1, 3) as i32;
     client
         .admin()

@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
 use crate::kit::exact::at_step;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::until;
 use crate::kit::library::members::{Listening, Member, SETTLE};
 use crate::kit::library::producers::produce;
@@ -57,7 +58,7 @@ const GROWN: &str = "the slaves have the new queues";
 const DROPPED_WITHIN: Duration = Duration::from_secs(36);
 
 fn client(cluster: &Cluster) -> Client {
-    Client::new(&cluster.world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("good addresses")
+    client_in(&cluster.world.env(cluster.admin), &cluster.nameserver_addresses().join(";"))
 }
 
 fn failed(error: impl ToString) -> Violation {

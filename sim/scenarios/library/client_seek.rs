@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
+use crate::kit::library::client_in;
 use crate::kit::library::converge::until;
 use crate::kit::library::members::SETTLE;
 use crate::kit::library::producers::produce;
@@ -155,7 +156,7 @@ impl Seeking {
         let calls = self.calls.clone();
         let in_order = self.in_order;
         let started = world.clone().spawn(node, async move {
-            let client = Client::new(&env, &addresses)?;
+            let client = client_in(&env, &addresses);
             let builder = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
             let listen = move |message| calls.clone().listen(world.clone(), Arc::clone(&random), message);
             let consumer = if in_order {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::pending;
-use metaq::client::{Client, ConsumeFrom, OrderlyAction};
+use metaq::client::{ConsumeFrom, OrderlyAction};
 use metaq::proto::body::SubscriptionGroupConfig;
 use parking_lot::Mutex;
 
@@ -14,6 +14,7 @@ use crate::client::requests;
 use crate::cluster::Cluster;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::kit::exact::{DISK_SLACK, at_step};
+use crate::kit::library::client_in;
 use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::kit::library::members::{Listening, Member};
 use crate::plan::Plan;
@@ -80,7 +81,7 @@ fn hang(cluster: &Cluster, node: NodeId, calls: &Calls) {
     let seen = Arc::clone(calls);
     let nameservers = cluster.nameserver_addresses().join(";");
     cluster.world.spawn(node, async move {
-        let client = Client::new(&listener.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&listener.env(node), &nameservers);
         let builder = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
         let hang = move |_| {
             let mut calls = seen.lock();

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::Client;
 use metaq::proto::remoting::{Command, request};
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
+use crate::kit::library::client_in;
 use crate::plan::Plan;
 use crate::routes::STAYS;
 use crate::scenarios::Scenario;
@@ -83,7 +83,7 @@ async fn route_stays(cluster: &Cluster, nameserver: usize, time: Duration, every
 async fn client_asks_all(cluster: &Cluster, address: String) -> Verdict {
     let env = cluster.world.env(cluster.admin);
     let asking = cluster.world.spawn(cluster.admin, async move {
-        let client = Client::new(&env, &address).expect("the list has an address");
+        let client = client_in(&env, &address);
         let answers = client.admin().each_nameserver().await;
         client.close().await;
         answers.iter().filter(|(_, answer)| answer.is_ok()).count()

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::Client;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::body::{ConsumerOffsetSerializeWrapper, from_slice};
 use metaq::proto::remoting::requests::GetMaxOffset;
@@ -15,6 +14,7 @@ use crate::bounds::Bounds;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::history::Event;
+use crate::kit::library::client_in;
 use crate::kit::library::members::{Listening, Member, commits_are_consumed, settle};
 use crate::kit::library::producers::produce;
 use crate::kit::replication::slaves::{ask, in_sync, make_group, offsets};
@@ -68,7 +68,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     make_group(&cluster).await?;
     in_sync(&cluster).await?;
     let nameservers = cluster.nameserver_addresses().join(";");
-    let admin = Client::new(&world.env(cluster.admin), &nameservers).expect("the addresses are fine");
+    let admin = client_in(&world.env(cluster.admin), &nameservers);
     let producing = produce(&world, &cluster, "producer", 120, Duration::from_millis(400));
     let listening = Listening::Concurrently(0);
     let mut members: Vec<Member> =

@@ -3,9 +3,10 @@
 use std::future::{pending, ready};
 use std::time::Duration;
 
-use metaq::client::{Client, LocalTransaction, Message, Received, TransactionProducer};
+use metaq::client::{LocalTransaction, Message, Received, TransactionProducer};
 
 use crate::history::Event;
+use crate::kit::library::client_in;
 use crate::kit::transactions::sellers::{COMMIT, PRODUCERS, ROLLBACK, Seller};
 use crate::payload::body_of;
 use crate::random::Stream;
@@ -15,7 +16,7 @@ impl Seller {
     /// Sends its messages, several at a time, and answers back-checks for ever.
     pub(crate) async fn sell_by_library(self) {
         let env = self.world.env(self.node);
-        let client = Client::new(&env, &self.nameservers).expect("the addresses are fine");
+        let client = client_in(&env, &self.nameservers);
         let asked = self.clone();
         // A half message that is sent again may be stored twice, and both would be committed.
         let producer = client.producer(PRODUCERS).retries(0).transactional(move |half| ready(asked.check(&half)));

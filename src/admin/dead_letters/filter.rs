@@ -85,7 +85,7 @@ impl Filter {
     /// Whether a message matches all filters.
     pub fn fits(&self, message: &Received) -> bool {
         let args = &self.args;
-        (self.from..self.to).contains(&message.stored_at)
+        (self.from..self.to).contains(&Millis::from(message.stored_at))
             && args.topic.as_ref().is_none_or(|topic| **topic == *message.topic)
             && args.key.as_ref().is_none_or(|key| message.keys().any(|own| own == key))
             && args.tag.as_deref().is_none_or(|tag| message.tag() == Some(tag))

@@ -85,7 +85,7 @@ impl DeadQueue {
     /// When `letter` became a dead letter. The store time of a rolled one is that of its copy.
     pub fn time_of(&self, letter: &Received) -> Millis {
         let first = letter.property(DEAD_LETTER_MS).filter(|_| self.states.copies.contains(&letter.offset));
-        first.and_then(|ms| ms.parse().ok()).map_or(letter.stored_at, Millis)
+        first.and_then(|ms| ms.parse().ok()).map_or(letter.stored_at.into(), Millis)
     }
 
     /// When the newest letter became one, given the store time of the queue's last message.

@@ -63,7 +63,7 @@ impl Letters {
             if shown.get(&dead.queue).is_some_and(|offsets| !offsets.is_some_and(|it| it.contains(&letter.offset))) {
                 continue;
             }
-            letter.stored_at = dead.time_of(&letter);
+            letter.stored_at = dead.time_of(&letter).into();
             let state = dead.state_of(letter.offset);
             let Some(state) = state.filter(|state| states.contains(state) && self.filter.fits(&letter)) else {
                 continue;

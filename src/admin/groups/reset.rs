@@ -143,7 +143,7 @@ pub async fn reset(mut cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<Que
         _ if args.queue.is_some() || args.rewind_only => None,
         Place::Begin => Some(ResetTo::Begin),
         Place::End => Some(ResetTo::End),
-        Place::Time(time) => Some(ResetTo::Time(time)),
+        Place::Time(time) => Some(ResetTo::Time(time.into())),
         Place::Offset(_) => None,
     };
     if full_ranges.is_empty() && of_topic.is_none() {

@@ -3,6 +3,7 @@
 use std::io::Read;
 
 use anyhow::Result;
+use bytes::Bytes;
 use clap::Args;
 use parking_lot::Mutex;
 
@@ -34,7 +35,7 @@ impl BodyArg {
             let len = max as u64 + 1;
             match with_decoder_lock(|| read_all(decoder(message.sys_flag, &message.body)?.take(len), len)) {
                 Ok(start) => {
-                    message.body = start;
+                    message.body = start.into_boxed_slice().into();
                     message.body_error = None;
                 }
                 Err(error) => message.body_error = Some(error),
@@ -44,7 +45,7 @@ impl BodyArg {
         if is_truncated {
             // Cut at a character boundary, because a partial UTF-8 character would make a text look binary.
             let split = std::str::from_utf8(&message.body[..max]).err().filter(|error| error.error_len().is_none());
-            message.body = message.body[..split.map_or(max, |error| error.valid_up_to())].to_vec();
+            message.body = Bytes::copy_from_slice(&message.body[..split.map_or(max, |error| error.valid_up_to())]);
         }
         Excerpt { message, is_truncated: Some(is_truncated) }
     }
@@ -63,7 +64,6 @@ pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut 
         return Ok(());
     }
     with_decoder_lock(|| allowance.apply(message));
-    message.body.shrink_to_fit();
     cluster.limits.check(if message.is_deferred() { usize::MAX } else { 0 })
 }
 

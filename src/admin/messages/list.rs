@@ -1,6 +1,7 @@
 //! Collects messages for a list, within the operation's limits.
 
 use anyhow::Result;
+use bytes::Bytes;
 
 use super::bodies::{BodyArg, Excerpt, unpack, warn_if_packed};
 use super::records::Message;
@@ -37,8 +38,10 @@ impl MessageList {
         let message = &mut excerpt.message;
         unpack(cluster, message, &mut self.allowance)?;
         warn_if_packed(cluster, message);
-        message.body.truncate(cluster.limits.listed_body_bytes);
-        message.body.shrink_to_fit();
+        if message.body.len() > cluster.limits.listed_body_bytes {
+            // Unlike `truncate`, a copy frees the rest.
+            message.body = Bytes::copy_from_slice(&message.body[..cluster.limits.listed_body_bytes]);
+        }
         self.bytes += message.body.len() + message.properties.len();
         self.texts += 8 + message.keys().count() + 2 * message.all_properties().count();
         self.messages.push((message.order(), Message::of(excerpt)));

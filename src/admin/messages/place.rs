@@ -158,7 +158,7 @@ const SEARCH_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 pub(in crate::admin) async fn search(cluster: &Cluster, queue: &MessageQueue, time: Millis) -> Result<i64> {
     let mut retry = Retry::every(&cluster.env.clock, SEARCH_TIMEOUT / 100).within(SEARCH_TIMEOUT);
     loop {
-        match cluster.admin.search_offset(queue, time).await {
+        match cluster.admin.search_offset(queue, time.into()).await {
             Err(error) if error.code() == Some(response::SYSTEM_BUSY) && !retry.is_over() => retry.pause().await,
             found => return Ok(found?),
         }

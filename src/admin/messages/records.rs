@@ -51,19 +51,19 @@ record! {
 
 impl Message {
     pub fn of(Excerpt { mut message, is_truncated }: Excerpt) -> Message {
-        let body = Body(std::mem::take(&mut message.body));
+        let body = Body(std::mem::take(&mut message.body).into());
         Message {
             topic: message.topic.to_string(),
             broker: message.queue.broker_name.clone(),
             queue: message.queue.queue_id,
             offset: message.offset,
-            stored: message.stored_at,
+            stored: message.stored_at.into(),
             id: message.message_id(),
             tag: message.tag().map(str::to_owned),
             key: message.keys().next().map(str::to_owned),
             keys: message.keys().map(str::to_owned).collect(),
             body,
-            born: message.born_at,
+            born: message.born_at.into(),
             producer: message.born_host.to_string(),
             offset_id: message.offset_message_id(),
             retries: message.reconsume_times,

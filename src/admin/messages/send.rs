@@ -207,7 +207,7 @@ impl<'a> Sender<'a> {
                     "warning: that time has passed, so messages are delivered at once; `--delay 10m` counts from now"
                 );
             }
-            template = template.deliver_at(at);
+            template = template.deliver_at(at.into());
         }
         if args.trace {
             cluster.client.trace()?;

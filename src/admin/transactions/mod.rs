@@ -67,7 +67,7 @@ impl Transaction {
                 .property(properties::TRANSACTION_CHECK_TIMES)
                 .and_then(|times| times.parse().ok())
                 .unwrap_or(0),
-            sent: message.born_at,
+            sent: message.born_at.into(),
         }
     }
 }

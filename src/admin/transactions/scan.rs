@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use anyhow::Result;
+use bytes::Bytes;
 
 use crate::admin::Cluster;
 use crate::admin::messages::merge::{Merge, weight};
@@ -70,7 +71,7 @@ pub async fn scan(cluster: &Cluster, is_selected: impl Fn(&Received) -> bool) ->
         if is_selected(&message)
             && let Some(id) = id_of(&message).filter(|id| !ids.contains(id))
         {
-            message.body = Vec::new();
+            message.body = Bytes::new();
             bytes += weight(&message);
             cluster.limits.check(bytes)?;
             given_up.push(Open { message, id, state: State::GivenUp });
@@ -131,7 +132,7 @@ async fn undecided(
         let scan_state = match own.into_iter().chain(earlier).min() {
             Some(at) => ScanState::Decided(at),
             None => {
-                half.body = Vec::new();
+                half.body = Bytes::new();
                 bytes += weight(&half);
                 ScanState::Open(Box::new(half))
             }

@@ -17,7 +17,7 @@ use crate::admin::messages::send::SentMessage;
 use crate::cli::support::output::{say, tell};
 use crate::client::ClientOptions;
 use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction};
-use crate::env::real::{self, process};
+use crate::env::real::process;
 use crate::env::{Clock, Retry};
 
 /// The number of sends in flight, for both the library and the minimal client.
@@ -105,7 +105,7 @@ struct Work<'a> {
 
 impl Work<'_> {
     fn client(&self) -> Result<Client> {
-        Ok(Client::with_options(&real::env(), self.nameservers, self.options.clone())?)
+        Ok(Client::with_options(self.nameservers, self.options.clone())?)
     }
 
     async fn send(&self, batching: Option<AutoBatch>) -> Result<Measured> {

@@ -137,7 +137,7 @@ fn ordinary_user(broker: &PrivateBroker, secret: &str, topic: &str) -> Result<Cr
     let user = UserInfo { username: Some("bench".into()), password: Some(secret.into()), ..UserInfo::default() };
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let options = ClientOptions::new().credentials(Credentials::new("admin", secret));
-        let admin = Client::with_options(&real::env(), &broker.nameserver(), options)?.admin();
+        let admin = Client::with_options(&broker.nameserver(), options)?.admin();
         let master = broker.address().to_string();
         admin.change_user(&master, request::AUTH_CREATE_USER, &user).await?;
         admin.put_acl(&master, &acl).await?;

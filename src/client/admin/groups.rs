@@ -9,6 +9,7 @@ use super::Admin;
 use crate::client::error::ANY_BROKER;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::env::internal;
 use crate::maps::CollectMap;
 use crate::proto::body::{
     BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig, SubscriptionGroupWrapper,
@@ -48,7 +49,7 @@ impl Admin {
     ///
     /// # Errors
     /// As [`Admin::put_group`].
-    pub async fn put_group_on(&self, address: &str, group: &SubscriptionGroupConfig) -> Result<(), Error> {
+    pub(crate) async fn put_group_on(&self, address: &str, group: &SubscriptionGroupConfig) -> Result<(), Error> {
         self.send_change(address, put_group_command(group)).await
     }
 
@@ -182,22 +183,21 @@ impl Admin {
         Ok(topics)
     }
 
-    /// A member's `ConsumerRunningInfo` as JSON, relayed by a broker that it is connected to.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if no broker knows the member, or it does not respond.
-    pub async fn running_info(&self, group: &str, client_id: &str) -> Result<Vec<u8>, Error> {
-        let header =
-            GetConsumerRunningInfo { consumer_group: group.into(), client_id: client_id.into(), jstack_enable: false };
-        let command = Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&header);
-        let mut last = Error::NoBroker { broker: ANY_BROKER.into() };
-        for broker in self.brokers().await? {
-            match self.read(&broker, &command).await {
-                Ok(answer) => return Ok(answer.body),
-                Err(error) => last = error,
+    internal! {
+        /// A member's `ConsumerRunningInfo` as JSON, relayed by a broker that it is connected to.
+        pub async fn running_info(&self, group: &str, client_id: &str) -> Result<Vec<u8>, Error> {
+            let header =
+                GetConsumerRunningInfo { consumer_group: group.into(), client_id: client_id.into(), jstack_enable: false };
+            let command = Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&header);
+            let mut last = Error::NoBroker { broker: ANY_BROKER.into() };
+            for broker in self.brokers().await? {
+                match self.read(&broker, &command).await {
+                    Ok(answer) => return Ok(answer.body),
+                    Err(error) => last = error,
+                }
             }
+            Err(last)
         }
-        Err(last)
     }
 
     /// The subscriptions that each connected member of a group reports, by client id. They should all be the same:

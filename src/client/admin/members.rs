@@ -8,19 +8,19 @@ use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
+use crate::env::internal;
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{BrokerData, HaRuntimeInfo};
 use crate::proto::remoting::requests::{PromoteBroker, PromoteBrokerResponse, UnregisterBroker};
 use crate::proto::remoting::{Command, own_request, request, response};
 
 impl Admin {
-    /// The replication status of the broker at `address`. A master reports on its slaves, a slave on itself.
-    ///
-    /// # Errors
-    /// If the broker does not respond.
-    pub async fn replication(&self, address: &str) -> Result<HaRuntimeInfo, Error> {
-        let answer = self.ask(address, Command::request(request::GET_BROKER_HA_STATUS)).await?;
-        read_body(&answer)
+    internal! {
+        /// The replication status of the broker at `address`. A master reports on its slaves, a slave on itself.
+        pub async fn replication(&self, address: &str) -> Result<HaRuntimeInfo, Error> {
+            let answer = self.ask(address, Command::request(request::GET_BROKER_HA_STATUS)).await?;
+            read_body(&answer)
+        }
     }
 
     /// Promotes the metaq slave at `address` to master and returns the end of its log. What the old master had beyond
@@ -33,7 +33,12 @@ impl Admin {
     ///
     /// # Errors
     /// Why the promotion failed; the broker is then still a slave.
-    pub async fn promote(&self, address: &str, despite_master: bool, despite_others: bool) -> Result<i64, Error> {
+    pub(crate) async fn promote(
+        &self,
+        address: &str,
+        despite_master: bool,
+        despite_others: bool,
+    ) -> Result<i64, Error> {
         let command =
             Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master, despite_others });
         // A promotion waits for requests in flight and for the disk, so allow it more time.

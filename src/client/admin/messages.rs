@@ -1,10 +1,12 @@
 //! Admin requests that look up messages by id or key, and their traces.
 
+use std::time::SystemTime;
+
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::unpacking::unpack_list;
-use crate::env::Millis;
+use crate::env::{Millis, internal};
 use crate::proto::body::{ConsumeMessageDirectlyResult, from_slice};
 use crate::proto::error_texts;
 use crate::proto::message::ids::parse_offset_message_id;
@@ -112,11 +114,11 @@ impl Admin {
         &self,
         topic: &str,
         key: &str,
-        from: Millis,
-        to: Millis,
+        from: SystemTime,
+        to: SystemTime,
         limit: usize,
     ) -> Result<Vec<Received>, Error> {
-        let mut found = self.query(topic, Search::Key { key, from, to, limit }).await?;
+        let mut found = self.query(topic, Search::Key { key, from: from.into(), to: to.into(), limit }).await?;
         unpack_list(&mut found);
         Ok(found)
     }
@@ -206,28 +208,27 @@ impl Admin {
         Ok(gaps)
     }
 
-    /// Makes one member of a group consume a message now, out of order and without changing offsets.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if the member is not connected to the message's broker, or does not respond.
-    pub async fn consume_directly(
-        &self,
-        group: &str,
-        client_id: &str,
-        offset_message_id: &str,
-    ) -> Result<ConsumeMessageDirectlyResult, Error> {
-        let address = self.holder_of(offset_message_id).await?;
-        let header = ConsumeMessageDirectly {
-            consumer_group: group.into(),
-            client_id: Some(client_id.into()),
-            msg_id: Some(offset_message_id.into()),
-            topic: None,
-            broker_name: None,
-            topic_sys_flag: None,
-            group_sys_flag: None,
-        };
-        let command = Command::request(request::CONSUME_MESSAGE_DIRECTLY).with_ext(&header);
-        let answer = self.change(&address, command).await?;
-        from_slice(&answer.body).map_err(|error| Error::Malformed { address, what: error.to_string() })
+    internal! {
+        /// Makes one member of a group consume a message now, out of order and without changing offsets.
+        pub async fn consume_directly(
+            &self,
+            group: &str,
+            client_id: &str,
+            offset_message_id: &str,
+        ) -> Result<ConsumeMessageDirectlyResult, Error> {
+            let address = self.holder_of(offset_message_id).await?;
+            let header = ConsumeMessageDirectly {
+                consumer_group: group.into(),
+                client_id: Some(client_id.into()),
+                msg_id: Some(offset_message_id.into()),
+                topic: None,
+                broker_name: None,
+                topic_sys_flag: None,
+                group_sys_flag: None,
+            };
+            let command = Command::request(request::CONSUME_MESSAGE_DIRECTLY).with_ext(&header);
+            let answer = self.change(&address, command).await?;
+            from_slice(&answer.body).map_err(|error| Error::Malformed { address, what: error.to_string() })
+        }
     }
 }

@@ -31,6 +31,7 @@ mod unfinished;
 mod users;
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,7 +62,8 @@ pub(crate) use unfinished::{REPLACEMENTS, UNFINISHED_COMMANDS};
 /// notifies all NameServers before it responds. A forwarded request may take 10 s.
 const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 
-/// The admin API: what `mqadmin` and the `metaq` commands do. Cheap to clone; created by [`Client::admin`].
+/// Manages topics, groups and offsets, and looks up routes and messages. Cheap to clone; created by [`Client::admin`].
+/// The `metaq` commands and the HTTP API administer the servers themselves.
 ///
 /// A change is sent to each master of the cluster in turn. It stops at the first error, and is not rolled back at the
 /// masters that have applied it. All changes are safe to repeat. Reads go to a slave while its master is down. With
@@ -70,9 +72,9 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 /// ```
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// let admin = client.admin();
 /// admin.create_topic("Orders", 8).await?;
 /// for queue in admin.queues("Orders").await? {
@@ -96,6 +98,12 @@ pub struct Admin {
     /// A label for the running `metaq` command, set by `Admin::for_line`. It is sent with each request that changes
     /// offsets, so that the brokers record which command made the change.
     line: Option<String>,
+}
+
+impl fmt::Debug for Admin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Admin").field("client", &self.client.id).finish_non_exhaustive()
+    }
 }
 
 impl Client {

@@ -10,19 +10,8 @@ use crate::proto::body::{BrokerData, SetMessageRequestModeRequestBody, to_vec};
 use crate::proto::remoting::{Command, request};
 
 impl Admin {
-    /// Sets a group's mode for a topic on all masters of the topic. It affects only consumers that leave the assignment of
-    /// queues to the broker, such as Java's with `setClientRebalance(false)`.
-    ///
-    /// # Errors
-    /// [`Error::NoRoute`] for an unknown topic. [`Error::NoBroker`], with nothing changed, if one of its brokers has no
-    /// master. [`Error::Refused`] for an unknown group or a retry topic.
-    pub async fn set_consume_mode(&self, mode: &SetMessageRequestModeRequestBody) -> Result<(), Error> {
-        for master in self.all_masters_of(&mode.topic, None).await? {
-            self.set_consume_mode_on(&master, mode).await?;
-        }
-        Ok(())
-    }
-
+    /// Sets a group's mode for a topic at one master. It affects only consumers that leave the assignment of queues to
+    /// the broker, such as Java's with `setClientRebalance(false)`.
     pub(crate) async fn set_consume_mode_on(
         &self,
         master: &str,
@@ -45,7 +34,7 @@ impl Admin {
     ///
     /// # Errors
     /// As [`Admin::groups`].
-    pub async fn consume_modes(
+    pub(crate) async fn consume_modes(
         &self,
         group: &str,
     ) -> Result<BTreeMap<String, Vec<SetMessageRequestModeRequestBody>>, Error> {

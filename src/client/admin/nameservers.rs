@@ -5,16 +5,19 @@ use futures::future::join_all;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::env::internal;
 use crate::proto::body::ClusterInfo;
 use crate::proto::remoting::requests::MayBeStale;
 use crate::proto::remoting::{Command, Reason};
 
 impl Admin {
-    /// Fetches the cluster information from each of the client's NameServers. Healthy ones return the same.
-    pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
-        let nameservers = self.client.look_up_nameservers().await;
-        let answers = join_all(nameservers.iter().map(|address| self.clusters_at(address))).await;
-        nameservers.into_iter().zip(answers).collect()
+    internal! {
+        /// Fetches the cluster information from each of the client's NameServers. Healthy ones return the same.
+        pub async fn each_nameserver(&self) -> Vec<(String, Result<ClusterInfo, Error>)> {
+            let nameservers = self.client.look_up_nameservers().await;
+            let answers = join_all(nameservers.iter().map(|address| self.clusters_at(address))).await;
+            nameservers.into_iter().zip(answers).collect()
+        }
     }
 
     /// Fetches the cluster information from one NameServer, limited to the client's scope.

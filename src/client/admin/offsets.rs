@@ -1,6 +1,7 @@
 //! Admin requests that query, commit, reset and clone offsets.
 
 use std::collections::BTreeMap;
+use std::time::SystemTime;
 
 use super::Admin;
 use crate::client::MessageQueue;
@@ -21,9 +22,9 @@ use crate::proto::remoting::{Command, own_request, request};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// # let billing = client.pull_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
 /// # let mut billing = billing.start().await?;
@@ -45,7 +46,7 @@ pub enum ResetTo {
     /// Each queue's end, which skips the backlog.
     End,
     /// The first message stored at this time or later.
-    Time(Millis),
+    Time(SystemTime),
 }
 
 impl Admin {
@@ -69,8 +70,8 @@ impl Admin {
     ///
     /// # Errors
     /// As [`Admin::min_offset`].
-    pub async fn search_offset(&self, queue: &MessageQueue, time: Millis) -> Result<i64, Error> {
-        self.read_queue(queue, || self.client.search_offset(queue, time)).await
+    pub async fn search_offset(&self, queue: &MessageQueue, time: SystemTime) -> Result<i64, Error> {
+        self.read_queue(queue, || self.client.search_offset(queue, time.into())).await
     }
 
     /// A group's committed offset in a queue; `None` if it never committed one.
@@ -122,7 +123,7 @@ impl Admin {
         let timestamp = match to {
             ResetTo::Begin => 0,
             ResetTo::End => -1,
-            ResetTo::Time(time) => time.0.max(0),
+            ResetTo::Time(time) => Millis::from(time).0.max(0),
         };
         let command = self
             .offsets_request(request::INVOKE_BROKER_TO_RESET_OFFSET)

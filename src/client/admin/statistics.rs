@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::env::internal;
 use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
 use crate::proto::remoting::requests::{SettingsState, ViewBrokerStatsData};
 use crate::proto::remoting::{Command, request};
@@ -23,21 +24,19 @@ pub struct TopicTraffic {
 }
 
 impl Admin {
-    /// The runtime statistics of the broker at `address`, such as `putTps` and `commitLogDiskRatio`.
-    ///
-    /// # Errors
-    /// If the broker does not respond.
-    pub async fn broker_state(&self, address: &str) -> Result<BTreeMap<String, String>, Error> {
-        let answer = self.ask(address, Command::request(request::GET_BROKER_RUNTIME_INFO)).await?;
-        Ok(read_body::<KvTable>(&answer)?.table)
+    internal! {
+        /// The runtime statistics of the broker at `address`, such as `putTps` and `commitLogDiskRatio`.
+        pub async fn broker_state(&self, address: &str) -> Result<BTreeMap<String, String>, Error> {
+            let answer = self.ask(address, Command::request(request::GET_BROKER_RUNTIME_INFO)).await?;
+            Ok(read_body::<KvTable>(&answer)?.table)
+        }
     }
 
-    /// The settings of the broker at `address`, as `key=value` lines.
-    ///
-    /// # Errors
-    /// If the broker does not respond.
-    pub async fn broker_settings(&self, address: &str) -> Result<String, Error> {
-        Ok(self.settings_and_group_id(address).await?.0)
+    internal! {
+        /// The settings of the broker at `address`, as `key=value` lines.
+        pub async fn broker_settings(&self, address: &str) -> Result<String, Error> {
+            Ok(self.settings_and_group_id(address).await?.0)
+        }
     }
 
     /// A broker's settings, and the id of its replica group if the broker reports one.
@@ -47,14 +46,13 @@ impl Admin {
         Ok((String::from_utf8_lossy(&answer.body).into_owned(), group_id))
     }
 
-    /// One of a broker's counters over the last minute, hour and day, such as `TOPIC_PUT_NUMS` of a topic.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] if the broker has no such counter.
-    pub async fn broker_stats(&self, address: &str, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
-        let header = ViewBrokerStatsData { stats_name: name.into(), stats_key: key.into() };
-        let command = Command::request(request::VIEW_BROKER_STATS_DATA).with_ext(&header);
-        read_body(&self.ask(address, command).await?)
+    internal! {
+        /// One of a broker's counters over the last minute, hour and day, such as `TOPIC_PUT_NUMS` of a topic.
+        pub async fn broker_stats(&self, address: &str, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
+            let header = ViewBrokerStatsData { stats_name: name.into(), stats_key: key.into() };
+            let command = Command::request(request::VIEW_BROKER_STATS_DATA).with_ext(&header);
+            read_body(&self.ask(address, command).await?)
+        }
     }
     /// A topic's recent traffic, summed over its brokers. A missing counter is 0.
     ///

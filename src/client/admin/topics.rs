@@ -54,7 +54,7 @@ impl Admin {
     ///
     /// # Errors
     /// As [`Admin::put_topic`].
-    pub async fn put_topic_on(&self, address: &str, topic: &TopicConfig) -> Result<(), Error> {
+    pub(crate) async fn put_topic_on(&self, address: &str, topic: &TopicConfig) -> Result<(), Error> {
         self.send_change(address, put_topic_command(topic)).await
     }
 

@@ -18,7 +18,7 @@ impl Admin {
     /// # Errors
     /// [`Error::Invalid`] if the message has no producer group; [`Error::Refused`] if the transaction has already
     /// ended.
-    pub async fn end_transaction(&self, half: &Received, state: LocalTransaction) -> Result<(), Error> {
+    pub(crate) async fn end_transaction(&self, half: &Received, state: LocalTransaction) -> Result<(), Error> {
         let group = half.property(properties::PRODUCER_GROUP);
         let group = group.ok_or_else(|| Error::Invalid("the message has no producer group".into()))?;
         let id = half.message_id();
@@ -32,7 +32,7 @@ impl Admin {
     ///
     /// # Errors
     /// If the queue's broker does not respond.
-    pub async fn resumed_transactions(&self, queue: &MessageQueue) -> Result<BTreeSet<i64>, Error> {
+    pub(crate) async fn resumed_transactions(&self, queue: &MessageQueue) -> Result<BTreeSet<i64>, Error> {
         let ask = || self.client.ask_broker(queue, Command::request(own_request::GET_RESUMED_TRANSACTIONS));
         match self.read_queue(queue, ask).await {
             Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(BTreeSet::new()),
@@ -45,7 +45,7 @@ impl Admin {
     ///
     /// # Errors
     /// [`Error::Refused`] if the transaction is open; a metaq broker also refuses a message that was resumed before.
-    pub async fn resume_transaction(&self, given_up: &Received) -> Result<(), Error> {
+    pub(crate) async fn resume_transaction(&self, given_up: &Received) -> Result<(), Error> {
         let at = crate::proto::PhysicalOffset(given_up.physical_offset as u64);
         let header = ResumeCheckHalfMessage {
             msg_id: ids::offset_message_id(given_up.store_host, at).into(),

@@ -8,6 +8,7 @@ use crate::client::instance::refusal;
 use crate::client::message::Received;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::rules::route::TEMPLATE_TOPIC;
+use crate::env::Millis;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::sys_flag;
 use crate::proto::remoting::requests::{ConsumerSendMsgBack, SendHeader, SendNames};
@@ -98,7 +99,7 @@ pub(super) async fn send_to_retry(
     let kind = CompressionType::of(message.sys_flag);
     let packs = kept_compression == 0 && message.body.len() >= COMPRESS_ABOVE;
     let packed = if packs { pack(kind, &message.body) } else { None };
-    let (body, flags) = packed.unwrap_or_else(|| (message.body.clone(), kept_compression));
+    let (body, flags) = packed.unwrap_or_else(|| (message.body.to_vec(), kept_compression));
     let header = SendHeader {
         producer_group: INNER_PRODUCER.into(),
         topic: topic.as_str().into(),
@@ -106,7 +107,7 @@ pub(super) async fn send_to_retry(
         default_topic_queue_nums: 1,
         queue_id,
         sys_flag: flags,
-        born_timestamp: message.born_at.0,
+        born_timestamp: Millis::from(message.born_at).0,
         flag: message.flag,
         properties: Text::plain(&text),
         reconsume_times: times,

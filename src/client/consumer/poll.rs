@@ -1,6 +1,7 @@
 //! [`PullConsumer`], which the application polls, and its builder.
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,14 +40,14 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// let mut consumer =
 ///     client.pull_consumer("audit").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await?;
 /// for message in consumer.poll(Duration::from_secs(5)).await? {
-///     assert_eq!(message.body, b"a book");
+///     assert_eq!(message.body, "a book");
 ///     println!("{}/{} {}", message.queue.queue_id, message.offset, message.message_id());
 /// }
 /// consumer.close().await;
@@ -55,6 +56,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 /// # Ok(())
 /// # }
 /// ```
+#[must_use = "a consumer stops when it is dropped"]
 pub struct PullConsumer {
     core: StopOnDrop,
     poll_max: usize,
@@ -62,11 +64,23 @@ pub struct PullConsumer {
     last: Option<MessageQueue>,
 }
 
+impl fmt::Debug for PullConsumer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PullConsumer").field("group", &self.core.group).finish_non_exhaustive()
+    }
+}
+
 /// Configures and starts a [`PullConsumer`].
 #[must_use = "call `start` or `scheduled` to start the consumer"]
 pub struct PullConsumerBuilder {
     pub(super) setup: Setup,
     pub(super) poll_max: usize,
+}
+
+impl fmt::Debug for PullConsumerBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PullConsumerBuilder").field("group", &self.setup.group).finish_non_exhaustive()
+    }
 }
 
 impl Client {
@@ -81,13 +95,13 @@ impl Client {
     /// # use metaq::client::{ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-    /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+    /// # let data = tempfile::tempdir()?;
+    /// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+    /// # let client = metaq::client::Client::new(cluster.nameserver())?;
     /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
     /// let queues = client.admin().queues("Orders").await?;
     /// let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await?;
-    /// # assert_eq!(reader.poll(std::time::Duration::from_secs(5)).await?[0].body, b"a book");
+    /// # assert_eq!(reader.poll(std::time::Duration::from_secs(5)).await?[0].body, "a book");
     /// # client.close().await;
     /// # cluster.stop().await?;
     /// # Ok(())
@@ -224,9 +238,9 @@ impl PullConsumer {
     /// # use metaq::client::{ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-    /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+    /// # let data = tempfile::tempdir()?;
+    /// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+    /// # let client = metaq::client::Client::new(cluster.nameserver())?;
     /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
     /// # let audit = client.pull_consumer("audit").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     /// # let mut consumer = audit.start().await?;

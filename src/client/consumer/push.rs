@@ -1,5 +1,6 @@
 //! Consumers whose messages are pushed to a listener.
 
+use std::fmt;
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,9 +30,9 @@ use crate::proto::filter::ExpressionType;
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # let (told, mut bills) = tokio::sync::mpsc::unbounded_channel();
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book").tag("paid").key("order-1")).await?;
 /// let consumer = client
@@ -50,7 +51,7 @@ use crate::proto::filter::ExpressionType;
 ///         }
 ///     })
 ///     .await?;
-/// # assert_eq!(bills.recv().await.unwrap(), b"a book");
+/// # assert_eq!(bills.recv().await.unwrap(), "a book");
 /// consumer.stop(Duration::from_secs(10)).await;
 /// # client.close().await;
 /// # cluster.stop().await?;
@@ -64,9 +65,9 @@ use crate::proto::filter::ExpressionType;
 /// # use metaq::client::{ConsumeFrom, Message, OrderlyAction, Position};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # let (told, mut entered) = tokio::sync::mpsc::unbounded_channel();
 /// # client.producer("shop").start()?.send_ordered(Message::new("Orders", "a book").key("order-1"), "order-1").await?;
 /// let consumer = client
@@ -92,14 +93,27 @@ use crate::proto::filter::ExpressionType;
 /// # Ok(())
 /// # }
 /// ```
+#[must_use = "a consumer stops when it is dropped"]
 pub struct PushConsumer {
     core: StopOnDrop,
+}
+
+impl fmt::Debug for PushConsumer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PushConsumer").field("group", &self.core.group).finish_non_exhaustive()
+    }
 }
 
 /// Configures a [`PushConsumer`]. [`concurrently`](Self::concurrently) or [`orderly`](Self::orderly) starts it.
 #[must_use = "call `concurrently` or `orderly` to start the consumer"]
 pub struct PushConsumerBuilder {
     setup: Setup,
+}
+
+impl fmt::Debug for PushConsumerBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PushConsumerBuilder").field("group", &self.setup.group).finish_non_exhaustive()
+    }
 }
 
 impl Client {

@@ -1,5 +1,6 @@
 //! [`ScheduledConsumer`]: after each pull of a queue, the application's callback says when to pull it next.
 
+use std::fmt;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,9 +44,9 @@ pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # let (told, mut archived) = tokio::sync::mpsc::unbounded_channel();
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// let task = move |_queue, messages: Vec<_>| {
@@ -65,8 +66,15 @@ pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture
 /// # Ok(())
 /// # }
 /// ```
+#[must_use = "a consumer stops when it is dropped"]
 pub struct ScheduledConsumer {
     core: StopOnDrop,
+}
+
+impl fmt::Debug for ScheduledConsumer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ScheduledConsumer").field("group", &self.core.group).finish_non_exhaustive()
+    }
 }
 
 impl PullConsumerBuilder {

@@ -4,6 +4,7 @@
 //! Running pulls and listener calls still hold the old one, which can no longer move the offset.
 
 use std::collections::BTreeMap;
+use std::time::SystemTime;
 
 use tokio::sync::oneshot;
 
@@ -11,25 +12,24 @@ use super::core::Core;
 use super::rebalance::{RebalanceMessage, State};
 use crate::client::MessageQueue;
 use crate::client::error::Error;
-use crate::env::Millis;
 
 /// A position to seek to in a queue.
 ///
 /// ```
 /// # use metaq::client::{Message, Position};
-/// # use std::time::Duration;
+/// # use std::time::{Duration, SystemTime};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// let mut reader = client.reader().assign(client.admin().queues("Orders").await?).start().await?;
-/// let an_hour_ago = client.env().clock.now().plus(-3_600_000);
+/// let an_hour_ago = SystemTime::now() - Duration::from_secs(3_600);
 /// for (queue, _) in reader.positions() {
 ///     reader.seek(&queue, Position::Time(an_hour_ago)).await?;
 /// }
-/// assert_eq!(reader.poll(Duration::from_secs(5)).await?[0].body, b"a book");
+/// assert_eq!(reader.poll(Duration::from_secs(5)).await?[0].body, "a book");
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -44,7 +44,7 @@ pub enum Position {
     /// This offset.
     Offset(i64),
     /// The first message stored at this time or later.
-    Time(Millis),
+    Time(SystemTime),
 }
 
 /// The state in which a released queue restarts when it is acquired again.
@@ -79,7 +79,7 @@ impl Core {
         match place {
             Position::Begin => client.min_offset(queue).await,
             Position::End => client.max_offset(queue).await,
-            Position::Time(time) => client.search_offset(queue, time).await,
+            Position::Time(time) => client.search_offset(queue, time.into()).await,
             Position::Offset(offset) => {
                 let min = client.min_offset(queue).await?;
                 let max = client.max_offset(queue).await?;

@@ -9,6 +9,7 @@ mod result;
 mod transaction;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::slice::from_mut;
 use std::sync::Arc;
 
@@ -43,9 +44,9 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 /// # use metaq::client::Message;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// let producer = client.producer("order-service").start()?;
 /// let sent = producer.send(Message::new("Orders", "a book").key("order-17")).await?;
 /// println!("{} has offset {} in {}/{}", sent.message_id, sent.offset, sent.queue.broker_name, sent.queue.queue_id);
@@ -55,7 +56,7 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 ///     Err(error) if error.may_be_stored() => println!("outcome unknown: {error}"),
 ///     Err(error) => println!("certainly not stored: {error}"),
 /// }
-/// # assert_eq!(client.admin().message_by_id(&sent.offset_message_id).await?.body, b"a book");
+/// # assert_eq!(client.admin().message_by_id(&sent.offset_message_id).await?.body, "a book");
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -64,6 +65,12 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 #[derive(Clone)]
 pub struct Producer {
     inner: Arc<Inner>,
+}
+
+impl fmt::Debug for Producer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Producer").field("group", &self.inner.group).finish_non_exhaustive()
+    }
 }
 
 struct Inner {

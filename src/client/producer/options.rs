@@ -1,5 +1,6 @@
 //! A producer's options, and its builder.
 
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -78,7 +79,7 @@ impl Default for AutoBatch {
 /// # use metaq::client::{AutoBatch, Client, CompressionType};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), metaq::client::Error> {
-/// # let client = Client::new(&metaq::env::real::env(), "127.0.0.1:9876")?;
+/// # let client = Client::new("127.0.0.1:9876")?;
 /// let producer = client
 ///     .producer("order-service")
 ///     .timeout(Duration::from_secs(5))
@@ -95,6 +96,12 @@ pub struct ProducerBuilder {
     client: Client,
     group: String,
     settings: Settings,
+}
+
+impl fmt::Debug for ProducerBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ProducerBuilder").field("group", &self.group).finish_non_exhaustive()
+    }
 }
 
 impl Client {

@@ -44,7 +44,7 @@ impl Packet {
         let compresses = settings.compress_above.is_some_and(|above| message.body.len() >= above);
         let packed = if compresses { pack(settings.compress_with, &message.body) } else { None };
         crate::sometimes!(packed.is_some(), "a producer compressed a body");
-        let (body, sys_flag) = packed.unwrap_or((message.body, 0));
+        let (body, sys_flag) = packed.unwrap_or_else(|| (message.body.into(), 0));
         let is_reply =
             message.properties.get(properties::MESSAGE_TYPE).is_some_and(|kind| kind == super::request::REPLY);
         let Message { topic, flag, .. } = message;

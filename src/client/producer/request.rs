@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use super::{Message, MessageQueue, Producer, SendError, Sent, Target};
 use crate::client::error::Error;
 use crate::client::instance::Shared;
@@ -50,9 +52,9 @@ impl Producer {
     /// # use metaq::client::{Action, ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-    /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+    /// # let data = tempfile::tempdir()?;
+    /// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+    /// # let client = metaq::client::Client::new(cluster.nameserver())?;
     /// # client.admin().create_topic("Prices", 1).await?;
     /// let producer = client.producer("shop").start()?;
     /// let replier = producer.clone();
@@ -68,7 +70,7 @@ impl Producer {
     /// });
     /// let prices = prices.await?;
     /// let price = producer.request(Message::new("Prices", "a book"), Duration::from_secs(5)).await?;
-    /// assert_eq!(price.body, b"12.50");
+    /// assert_eq!(price.body, "12.50");
     /// # prices.stop(Duration::from_secs(1)).await;
     /// # client.close().await;
     /// # cluster.stop().await?;
@@ -108,7 +110,7 @@ impl Producer {
     ///
     /// # Errors
     /// [`Error::Invalid`] if the message is not a request; [`Error::Refused`] if the requester no longer waits.
-    pub async fn reply(&self, request: &Received, body: impl Into<Vec<u8>>) -> Result<Sent, SendError> {
+    pub async fn reply(&self, request: &Received, body: impl Into<Bytes>) -> Result<Sent, SendError> {
         let property = |name: &'static str| {
             let missing = || Error::Invalid(format!("the message is not a request: it has no property `{name}`"));
             request.property(name).ok_or_else(missing)

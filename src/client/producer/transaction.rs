@@ -64,9 +64,9 @@ pub struct Transacted {
 /// # async fn is_reserved(key: Option<&str>) -> bool { true }
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
-/// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
+/// # let data = tempfile::tempdir()?;
+/// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
+/// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// let producer = client.producer("order-service").transactional(|asked| async move {
 ///     if is_reserved(asked.keys().next()).await { LocalTransaction::Commit } else { LocalTransaction::Rollback }
 /// })?;
@@ -82,7 +82,7 @@ pub struct Transacted {
 /// # Ok(())
 /// # }
 /// ```
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct TransactionProducer {
     producer: Producer,
 }

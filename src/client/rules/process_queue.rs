@@ -127,20 +127,21 @@ impl ProcessQueue {
 
 #[cfg(test)]
 mod tests {
+    use std::time::SystemTime;
+
     use super::*;
-    use crate::env::Millis;
 
     fn message(offset: i64) -> Arc<Received> {
         Arc::new(Received {
             topic: "T".into(),
             queue: Arc::default(),
             offset,
-            body: Vec::new(),
+            body: bytes::Bytes::new(),
             body_error: None,
             properties: String::new(),
             reconsume_times: 0,
-            born_at: Millis(0),
-            stored_at: Millis(0),
+            born_at: SystemTime::UNIX_EPOCH,
+            stored_at: SystemTime::UNIX_EPOCH,
             born_host: "127.0.0.1:1".parse().unwrap(),
             store_host: "127.0.0.1:1".parse().unwrap(),
             physical_offset: 0,

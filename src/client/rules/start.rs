@@ -1,5 +1,7 @@
 //! Chooses the offset at which a consumer starts in a newly assigned queue.
 
+use std::time::SystemTime;
+
 use crate::env::Millis;
 use crate::proto::body::ConsumeFromWhere;
 
@@ -13,12 +15,12 @@ pub enum ConsumeFrom {
     /// At the oldest stored message.
     First,
     /// At the first message stored at this time or later.
-    Time(Millis),
+    Time(SystemTime),
 }
 
 impl ConsumeFrom {
     /// The value of `consumeFromWhere` in heartbeats.
-    pub fn in_heartbeat(self) -> ConsumeFromWhere {
+    pub(crate) fn in_heartbeat(self) -> ConsumeFromWhere {
         match self {
             ConsumeFrom::Last => ConsumeFromWhere::ConsumeFromLastOffset,
             ConsumeFrom::First => ConsumeFromWhere::ConsumeFromFirstOffset,
@@ -46,7 +48,7 @@ pub fn start(policy: ConsumeFrom, committed: Option<i64>, is_retry_queue: bool) 
         _ if is_retry_queue => Start::At(0),
         (_, ConsumeFrom::First) => Start::At(0),
         (_, ConsumeFrom::Last) => Start::End,
-        (_, ConsumeFrom::Time(time)) => Start::Search(time),
+        (_, ConsumeFrom::Time(time)) => Start::Search(time.into()),
     }
 }
 
@@ -56,7 +58,7 @@ mod tests {
 
     #[test]
     fn each_row_of_the_table() {
-        let time = ConsumeFrom::Time(Millis(7));
+        let time = ConsumeFrom::Time(Millis(7).into());
         for policy in [ConsumeFrom::Last, ConsumeFrom::First, time] {
             assert_eq!(start(policy, Some(5), false), Start::At(5));
             assert_eq!(start(policy, Some(5), true), Start::At(5));

@@ -1,6 +1,7 @@
 //! The options of a simple consumer, and its start.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -34,6 +35,12 @@ pub struct SimpleConsumerBuilder {
     group: String,
     subscriptions: Vec<(String, ExpressionType, String)>,
     settings: Settings,
+}
+
+impl fmt::Debug for SimpleConsumerBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SimpleConsumerBuilder").field("group", &self.group).finish_non_exhaustive()
+    }
 }
 
 impl Client {

@@ -14,6 +14,7 @@ mod receive;
 mod sources;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -67,11 +68,18 @@ const STORE_LIMIT: Duration = Duration::from_secs(8);
 /// }
 /// # }
 /// ```
+#[must_use = "a consumer stops when it is dropped"]
 pub struct SimpleConsumer {
     core: Arc<Core>,
     membership: Membership,
     /// Dropping this sender wakes the task that leaves the group.
     _alive: oneshot::Sender<()>,
+}
+
+impl fmt::Debug for SimpleConsumer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SimpleConsumer").field("group", &self.core.group).finish_non_exhaustive()
+    }
 }
 
 /// The state that a simple consumer shares with its background tasks.

@@ -10,14 +10,9 @@ mod file_system;
 mod mapping;
 mod net;
 mod page_cache;
-#[cfg(all(feature = "tokio", feature = "internals"))]
+#[cfg(feature = "tokio")]
 pub mod poll;
-#[cfg(all(feature = "tokio", not(feature = "internals")))]
-pub(crate) mod poll;
-#[cfg(feature = "internals")]
 pub mod process;
-#[cfg(not(feature = "internals"))]
-pub(crate) mod process;
 mod residency;
 mod rng;
 mod thread;

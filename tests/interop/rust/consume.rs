@@ -40,7 +40,7 @@ async fn orderly(scene: Arc<Scene>) {
     let got = inbox.clone();
     let refuses = Arc::clone(&refused);
     let listener = move |message: Arc<Received>| {
-        let action = if message.body == b"key1-7" && !refuses.swap(true, Ordering::SeqCst) {
+        let action = if message.body == "key1-7" && !refuses.swap(true, Ordering::SeqCst) {
             OrderlyAction::SuspendFor(Duration::from_millis(100))
         } else {
             got.add(message);
@@ -54,7 +54,7 @@ async fn orderly(scene: Arc<Scene>) {
     for number in 0..20 {
         for key in 0..6 {
             bodies.push(format!("key{key}-{number}"));
-            let message = Message::new(&topic, bodies[bodies.len() - 1].as_str());
+            let message = Message::new(&topic, bodies[bodies.len() - 1].clone());
             sent(producer.send_ordered(message, &format!("key{key}")).await);
         }
     }
@@ -121,7 +121,7 @@ async fn pull(scene: Arc<Scene>) {
     assert_eq!((admin.min_offset(&queue).await, admin.max_offset(&queue).await), (Ok(0), Ok(50)));
     let reader = scene.client().reader().assign(vec![queue.clone()]).consume_from(ConsumeFrom::First);
     let mut reader = reader.start().await.unwrap();
-    let places = [Position::Begin, Position::Offset(37), Position::Time(Millis(1)), Position::Offset(3)];
+    let places = [Position::Begin, Position::Offset(37), Position::Time(Millis(1).into()), Position::Offset(3)];
     for (place, first) in places.into_iter().zip([0, 37, 0, 3]) {
         reader.seek(&queue, place).await.unwrap();
         let mut got = Vec::new();

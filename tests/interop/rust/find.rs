@@ -20,7 +20,8 @@ pub const CHECKS: [Check; 7] = [
 
 async fn await_found(admin: &Admin, topic: &str, key: &str, count: usize) {
     until(&format!("{count} messages of key {key}"), async || {
-        let found = admin.messages_by_key(topic, key, Millis(0), Millis(i64::MAX), 32).await.unwrap_or_default();
+        let found =
+            admin.messages_by_key(topic, key, Millis(0).into(), Millis(i64::MAX).into(), 32).await.unwrap_or_default();
         assert!(found.iter().all(|message| message.keys().any(|found| found == key)));
         found.len() == count
     })
@@ -48,7 +49,7 @@ async fn by_id(scene: Arc<Scene>) {
     assert_eq!((&found.body[..], found.offset), (&b"find me"[..], result.offset));
     until("the index", async || {
         let found = admin.messages_by_unique_key(&topic, &result.message_id).await.unwrap_or_default();
-        found.iter().any(|message| message.body == b"find me" && message.offset == result.offset)
+        found.iter().any(|message| message.body == "find me" && message.offset == result.offset)
     })
     .await;
 }
@@ -61,7 +62,7 @@ async fn by_time(scene: Arc<Scene>) {
     for number in 0..5 {
         sent(producer.send_to(Message::new(&topic, format!("m{number}")), &queue).await);
     }
-    assert_eq!(admin.search_offset(&queue, Millis(1)).await, Ok(0));
+    assert_eq!(admin.search_offset(&queue, Millis(1).into()).await, Ok(0));
     assert_eq!((admin.min_offset(&queue).await, admin.max_offset(&queue).await), (Ok(0), Ok(5)));
 }
 

@@ -30,7 +30,7 @@ async fn retry(scene: Arc<Scene>) {
     let producer = scene.producer();
     let got = inbox.clone();
     let listener = move |message: Arc<Received>| {
-        let bad = message.body == b"bad";
+        let bad = message.body == "bad";
         got.add(message);
         async move { if bad { Action::Retry } else { Action::Done } }
     };
@@ -40,7 +40,7 @@ async fn retry(scene: Arc<Scene>) {
     sent(producer.send(Message::new(&topic, "good")).await);
     let dead = await_dead(&scene).await;
     assert_eq!((inbox.count("good"), inbox.count("bad")), (1, 1 + RETRIES as usize));
-    let deliveries = inbox.all().into_iter().filter(|message| message.body == b"bad");
+    let deliveries = inbox.all().into_iter().filter(|message| message.body == "bad");
     for (times, got) in deliveries.enumerate() {
         assert_eq!((got.reconsume_times, &*got.topic, got.tag()), (times as i32, &*topic, Some("t")));
         assert_eq!(got.message_id(), bad.message_id);
@@ -57,7 +57,7 @@ async fn retry_in_order(scene: Arc<Scene>) {
     let producer = scene.producer();
     let got = inbox.clone();
     let listener = move |message: Arc<Received>| {
-        let bad = message.body == b"bad";
+        let bad = message.body == "bad";
         got.add(message);
         async move { if bad { OrderlyAction::Suspend } else { OrderlyAction::Done } }
     };
@@ -66,7 +66,7 @@ async fn retry_in_order(scene: Arc<Scene>) {
     for body in ["bad", "good"] {
         sent(producer.send_with(Message::new(&topic, body), |_, _| 0).await);
     }
-    assert_eq!(await_dead(&scene).await.body, b"bad");
+    assert_eq!(await_dead(&scene).await.body, "bad");
     until("the good message", async || inbox.count("good") == 1).await;
     assert_eq!(inbox.bodies(), ["bad", "bad", "bad", "good"]);
 }
@@ -130,7 +130,7 @@ async fn send_until(scene: &Scene, phase: &str, all: &mut Vec<String>, settled: 
         let name = format!("{phase}{round}-");
         for queue in 0..QUEUES {
             all.push(format!("{name}{queue}"));
-            let message = Message::new(&topic, all[all.len() - 1].as_str());
+            let message = Message::new(&topic, all[all.len() - 1].clone());
             sent(producer.send_with(message, |_, _| queue).await);
         }
         for _ in 0..25 {

@@ -33,7 +33,7 @@ impl Scene {
     /// A client of its own, as another process would have.
     pub fn client(&self) -> Client {
         let nameservers = std::env::var("NAMESRV_ADDR").expect("NAMESRV_ADDR");
-        let client = Client::new(&real::env(), &nameservers).unwrap();
+        let client = Client::new(&nameservers).unwrap();
         self.clients.lock().push(client.clone());
         client
     }
@@ -150,7 +150,7 @@ pub fn sent(result: Result<Sent, metaq::client::SendError>) -> Sent {
 pub async fn send_many(producer: &Producer, topic: &str, name: &str, count: usize) -> Vec<String> {
     let bodies: Vec<String> = (0..count).map(|number| format!("{name}{number}")).collect();
     for body in &bodies {
-        sent(producer.send(Message::new(topic, body.as_str())).await);
+        sent(producer.send(Message::new(topic, body.clone())).await);
     }
     bodies
 }

@@ -33,7 +33,7 @@ async fn transactions(scene: Arc<Scene>) {
     let asked: Arc<Mutex<Vec<Received>>> = Arc::default();
     let back_checks = Arc::clone(&asked);
     let check = move |back_check: Received| {
-        let commits = back_check.body == b"asked-commit";
+        let commits = back_check.body == "asked-commit";
         back_checks.lock().push(back_check);
         async move { if commits { LocalTransaction::Commit } else { LocalTransaction::Rollback } }
     };
@@ -50,7 +50,7 @@ async fn transactions(scene: Arc<Scene>) {
         assert_eq!((done.state, done.told.is_ok()), (state, true), "{body}");
     }
     let (_consumer, inbox) = scene.consume(&topic, "*").await;
-    let bodies = || asked.lock().iter().map(|asked| asked.body.clone()).collect::<Vec<_>>();
+    let bodies = || asked.lock().iter().map(|asked| asked.body.to_vec()).collect::<Vec<_>>();
     let both = || bodies().contains(&b"asked-commit".to_vec()) && bodies().contains(&b"asked-rollback".to_vec());
     until("both questions", async || both()).await;
     inbox.await_exactly(&["commit".into(), "asked-commit".into()]).await;
@@ -69,7 +69,7 @@ async fn delayed(scene: Arc<Scene>) {
     inbox.await_exactly(&["level0".into(), "level1".into(), "level2".into()]).await;
     for message in inbox.all() {
         let seconds = u64::from(message.body[5] - b'0');
-        let waited = message.stored_at.since(message.born_at);
+        let waited = message.stored_at.duration_since(message.born_at).unwrap_or_default().as_millis() as u64;
         assert!(waited + 50 >= seconds * 1000, "level {seconds} came after {waited} ms");
         assert_eq!(*message.topic, *topic);
     }
@@ -103,7 +103,7 @@ async fn many_at_once(scene: Arc<Scene>) {
     let topic = scene.topic().await;
     let producer = scene.producer();
     let bodies: Vec<String> = (0..50).map(|number| format!("m{number}")).collect();
-    let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.as_str())));
+    let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.clone())));
     join_all(sends).await.into_iter().for_each(|result| drop(sent(result)));
     scene.consume(&topic, "*").await.1.await_exactly(&bodies).await;
 }
@@ -113,7 +113,7 @@ async fn oneway(scene: Arc<Scene>) {
     let producer = scene.producer();
     let bodies: Vec<String> = (0..30).map(|number| format!("m{number}")).collect();
     for body in &bodies {
-        producer.send_oneway(Message::new(&topic, body.as_str())).await.unwrap();
+        producer.send_oneway(Message::new(&topic, body.clone())).await.unwrap();
     }
     scene.consume(&topic, "*").await.1.await_exactly(&bodies).await;
 }
@@ -123,7 +123,7 @@ async fn batch(scene: Arc<Scene>) {
     let topic = scene.topic().await;
     let bodies: Vec<String> = (0..40).map(|number| format!("m{number}")).collect();
     let message = |(number, body): (usize, &String)| {
-        Message::new(&topic, body.as_str()).tag(format!("t{}", number % 2)).key(format!("k{number}"))
+        Message::new(&topic, body.clone()).tag(format!("t{}", number % 2)).key(format!("k{number}"))
     };
     let results = scene.producer().send_batch(bodies.iter().enumerate().map(message).collect()).await.unwrap();
     assert_eq!(results.len(), 40);
@@ -143,7 +143,7 @@ async fn auto_batch(scene: Arc<Scene>) {
     let client = scene.client();
     let producer = client.producer("P_".to_owned() + &scene.group()).auto_batch(AutoBatch::default()).start().unwrap();
     let bodies: Vec<String> = (0..100).map(|number| format!("m{number}")).collect();
-    let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.as_str())));
+    let sends = bodies.iter().map(|body| producer.send(Message::new(&topic, body.clone())));
     join_all(sends).await.into_iter().for_each(|result| drop(sent(result)));
     scene.consume(&topic, "*").await.1.await_exactly(&bodies).await;
 }

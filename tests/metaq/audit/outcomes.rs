@@ -5,7 +5,6 @@ use std::time::Duration;
 use metaq::audit::file::{Entry, decode};
 use metaq::audit::history::Event;
 use metaq::client::{Client, Message, Recorder};
-use metaq::env::real;
 use metaq::proto::remoting::{Response, request, response};
 use tempfile::TempDir;
 
@@ -19,11 +18,10 @@ async fn outcome(answer: impl Fn() -> Option<Response> + Send + Sync + 'static, 
     })
     .await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
-    let env = real::env();
     let directory = TempDir::new().unwrap();
     let path = directory.path().join("x.history");
-    let recorder = Recorder::create(&env, &path).unwrap();
-    let client = Client::new(&env, &nameserver.address).unwrap();
+    let recorder = Recorder::create(&path).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     client.record(&recorder).unwrap();
     let producer = client.producer("pg").retries(0).timeout(Duration::from_millis(300)).start().unwrap();
     if cut {

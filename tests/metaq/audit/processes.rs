@@ -8,7 +8,6 @@ use std::time::Duration;
 use metaq::audit::file::{Block, Entry, decode, encode};
 use metaq::audit::history::Event;
 use metaq::client::Recorder;
-use metaq::env::real;
 use metaq::proto::message::record::{MAGIC_AT, MAGIC_V1};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -35,7 +34,7 @@ impl Stage {
         let folder = TempDir::new().unwrap();
         let histories = folder.path().join("histories");
         std::fs::create_dir(&histories).unwrap();
-        let recorder = Recorder::create(&real::env(), histories.join("stage.history")).unwrap();
+        let recorder = Recorder::create(histories.join("stage.history")).unwrap();
         let brokers = BROKERS.map(|_| free_address());
         Stage { tools: Tools::new(free_address()), brokers, settings, recorder, folder }
     }

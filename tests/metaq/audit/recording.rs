@@ -28,7 +28,7 @@ impl Case {
     }
 
     fn recorder(&self, name: &str) -> Recorder {
-        Recorder::create(&self.cluster.env, self.path(name)).unwrap()
+        Recorder::create(self.path(name)).unwrap()
     }
 
     fn recorded(&self, recorder: &Recorder) -> Client {
@@ -246,7 +246,7 @@ async fn a_damaged_body_and_a_reused_file_are_noticed() {
     let (broken, _) = verdict(&[read(&case.path("sends")), read(&case.path("takes"))]);
     assert_eq!(broken, ["consumers get whole messages"]);
 
-    let again = Recorder::create(&case.cluster.env, case.path("sends"));
+    let again = Recorder::create(case.path("sends"));
     assert!(again.err().unwrap().to_string().contains("cannot create history"));
     let client = case.recorded(&takes);
     assert!(client.record(&takes).is_err(), "a client is recorded once");

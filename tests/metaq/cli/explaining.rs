@@ -8,7 +8,6 @@ use metaq::client::{
     Action, Allocation, Client, ClientOptions, ConsumeFrom, Credentials, OrderlyAction, PushConsumer,
     PushConsumerBuilder,
 };
-use metaq::env::real;
 use metaq::proto::body::{ConsumerData, MessageModel};
 use metaq::proto::remoting::{Command, Language};
 use serde_json::Value;
@@ -27,7 +26,7 @@ fn fill(server: &Server, args: &str, messages: usize) {
 }
 
 fn member(server: &Server, group: &str) -> (Client, PushConsumerBuilder) {
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let builder = client.push_consumer(group).subscribe(group, "*").consume_from(ConsumeFrom::First);
     (client, builder)
 }
@@ -119,7 +118,7 @@ async fn failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
 
     prepare(&server, "popping", 1);
     fill(&server, "popping", 1);
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let popping = client.simple_consumer("popping").subscribe("popping", "*").start().await.unwrap();
     assert_eq!(popping.receive(LIMIT).await.unwrap().len(), 1);
     assert_eq!(finding(&server, "popping", "1s", "stuckMember")["offset"], 0);
@@ -195,12 +194,9 @@ async fn a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named
     }
     server.done("acl grant team Sub Group:billing");
     server.done("acl grant watcher List Topic:* Group:*");
-    let client = Client::with_options(
-        &real::env(),
-        server.nameserver(),
-        ClientOptions::new().credentials(Credentials::new("team", "secret")),
-    )
-    .unwrap();
+    let client =
+        Client::with_options(server.nameserver(), ClientOptions::new().credentials(Credentials::new("team", "secret")))
+            .unwrap();
     let refused = client.push_consumer("billing").subscribe("billing", "*").concurrently(|_| ready(Action::Done)).await;
     assert!(
         finding(&server, "billing", "1s", "missingRight")["next"]
@@ -381,7 +377,7 @@ async fn a_refused_consumer_is_named_with_the_reason() {
         server.done(&format!("acl grant {name} Sub Group:{name}"));
         server.done(change);
         let options = ClientOptions::new().credentials(Credentials::new(name, secret_in_use));
-        let client = Client::with_options(&real::env(), server.nameserver(), options).unwrap();
+        let client = Client::with_options(server.nameserver(), options).unwrap();
         let _refused = client.push_consumer(name).subscribe(name, "*").concurrently(|_| ready(Action::Done)).await;
         let found = finding(&server, name, "1s", cause).to_string();
         assert!(found.contains(says) && !found.contains("acl grant"), "{found}");
@@ -438,7 +434,7 @@ async fn a_group_of_a_command_or_a_definition_keeps_the_order_unless_it_declines
     fill(&server, "Steps", 1);
 
     let groups = ["made", "tool", "listed", "loose"];
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     for group in groups {
         let builder = client.simple_consumer(group).subscribe("Steps", "*").consume_from(ConsumeFrom::First);
         assert_eq!(builder.start().await.unwrap().receive(LIMIT).await.unwrap().len(), 1);
@@ -454,7 +450,7 @@ async fn a_fifo_topic_is_received_in_order_and_a_group_that_opts_out_is_named() 
     server.done("topic create Steps -q 1 --type fifo");
     server.done("group create loose --orderly false");
     fill(&server, "Steps", 2);
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let builder = |group: &str| client.simple_consumer(group).subscribe("Steps", "*").consume_from(ConsumeFrom::First);
     let consumers = [builder("loose").start().await.unwrap(), builder("strict").start().await.unwrap()];
     for consumer in &consumers {
@@ -523,7 +519,7 @@ async fn a_topic_that_a_member_pulls_without_a_subscription_is_the_groups() {
 async fn pulling_and_receiving_members_of_one_topic_are_named() {
     let server = Server::start();
     prepare(&server, "g", 2);
-    let receiving = Client::new(&real::env(), server.nameserver()).unwrap();
+    let receiving = Client::new(server.nameserver()).unwrap();
     let _receiver = receiving.simple_consumer("g").subscribe("g", "*").start().await.unwrap();
     let (pulling, builder) = member(&server, "g");
     let puller = builder.concurrently(|_| ready(Action::Done)).await.unwrap();

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use metaq::client::Client;
-use metaq::env::real;
 
 use crate::support::{Server, eventually, free_address, set_flags};
 
@@ -50,7 +49,7 @@ impl Group {
     }
 
     pub fn client(&self) -> Client {
-        Client::new(&real::env(), self.nameserver.nameserver()).unwrap()
+        Client::new(self.nameserver.nameserver()).unwrap()
     }
 
     /// Waits until the master counts both slaves.

@@ -1,7 +1,6 @@
 //! `metaq message` and `metaq dlq`.
 
 use metaq::client::{Action, Client, ConsumeFrom};
-use metaq::env::real;
 
 use crate::support::{Ended, LIMIT, Server};
 
@@ -44,13 +43,13 @@ async fn dead_letters_are_shown_and_consumed_again() {
     for (body, tag) in [("bad 1", "a"), ("bad 2", "b"), ("bad 3", "a")] {
         server.done(&["send", "Orders", body, "-t", tag, "-k", "order-1"]);
     }
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let start = async |action: Action| {
         let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
         let (heard, came) = tokio::sync::mpsc::unbounded_channel();
         let consumer = consumer.concurrently(move |message| {
             // Who does not want to know has dropped the other end.
-            let _ = heard.send((message.topic.to_string(), String::from_utf8(message.body.clone()).unwrap()));
+            let _ = heard.send((message.topic.to_string(), String::from_utf8(message.body.to_vec()).unwrap()));
             async move { action }
         });
         (consumer.await.unwrap(), came)

@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 
 use metaq::client::{Action, Client};
-use metaq::env::real;
 use metaq::proto::body::{BrokerData, ClusterInfo, TopicConfig, TopicConfigSerializeWrapper, to_vec};
 use metaq::proto::remoting::{Command, Response, request};
 
@@ -165,7 +164,7 @@ async fn members_that_subscribe_to_different_things_are_shown() {
     for topic in ["Orders", "Bills"] {
         server.done(&["topic", "create", topic, "--queues", "1"]);
     }
-    let clients = [(); 2].map(|()| Client::new(&real::env(), server.nameserver()).unwrap());
+    let clients = [(); 2].map(|()| Client::new(server.nameserver()).unwrap());
     let join = async |client: &Client, topic: &str| {
         let builder = client.push_consumer("billing").subscribe(topic, "*");
         builder.concurrently(|_| async { Action::Done }).await.unwrap()

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{Action, Client, ClientOptions, Credentials, PushConsumer, PushConsumerBuilder, Received};
-use metaq::env::real;
 use metaq::proto::body::{BrokerData, ClusterInfo, ConsumeType, ConsumerData, MessageModel, to_vec};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
@@ -91,7 +90,7 @@ async fn next_bodies(told: &mut UnboundedReceiver<Arc<Received>>, count: usize) 
 }
 
 fn client_of(server: &Server) -> Client {
-    Client::new(&real::env(), server.nameserver()).unwrap()
+    Client::new(server.nameserver()).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -157,7 +156,7 @@ async fn a_group_that_receives_by_pop_gets_its_redelivery() {
         assert!(!received.is_empty());
         bodies.extend(received.iter().map(|message| message.body.clone()));
     }
-    assert_eq!(bodies, [b"0", b"2"]);
+    assert_eq!(bodies, ["0", "2"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -232,7 +231,7 @@ async fn a_copy_keeps_its_id_and_is_not_dropped_as_a_duplicate() {
 
     server.done("group missed g --redeliver --yes");
     let copy = tokio::time::timeout(LIMIT, told.recv()).await.unwrap().unwrap();
-    assert_eq!(copy.body, b"a");
+    assert_eq!(copy.body, "a");
     assert_eq!(copy.message_id(), id.trim());
 }
 
@@ -365,7 +364,7 @@ async fn a_teams_user_needs_the_rights_of_a_reset_and_sends_nothing_without_them
     server.done("send Orders a --queue 1 -p n=1");
     server.done("topic update Orders --queues 1 --force");
     let options = ClientOptions::new().credentials(Credentials::new("shop", "secret"));
-    let client = Client::with_options(&real::env(), server.nameserver(), options).unwrap();
+    let client = Client::with_options(server.nameserver(), options).unwrap();
     let (_member, mut told) = listening(client.push_consumer("g").subscribe_sql("Orders", "n = 1")).await;
 
     let mut shop = Tools::new(server.nameserver());

@@ -28,10 +28,10 @@ async fn the_highest_priority_is_received_first_and_shown_in_flight() {
     server.done("topic create Jobs -q 3 --type priority");
     server.done("send Jobs low --priority 0");
     server.done("send Jobs high --priority 9");
-    let client = Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let builder = client.simple_consumer("workers").subscribe("Jobs", "*").consume_from(ConsumeFrom::First);
     let consumer = builder.batch_size(1).start().await.unwrap();
-    assert_eq!(consumer.receive(Duration::from_secs(20)).await.unwrap()[0].body, b"high");
+    assert_eq!(consumer.receive(Duration::from_secs(20)).await.unwrap()[0].body, "high");
 
     let lag = server.run("group lag workers");
     assert!(lag.out.contains("LAG  IN FLIGHT") && lag.err.contains("total lag: 2 messages, 1 in flight,"), "{lag:?}");

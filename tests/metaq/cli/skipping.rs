@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use futures::future::join;
 use metaq::client::{Action, Client, ClientOptions, Credentials, OrderlyAction, PushConsumerBuilder};
-use metaq::env::real;
 use metaq::proto::body::{ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 use metaq::proto::remoting::{Command, own_request, request, response};
@@ -33,7 +32,7 @@ fn prepare(server: &Server, queues: u32) {
 }
 
 fn member(server: &Server, tags: &str) -> (Client, PushConsumerBuilder) {
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let builder = client.push_consumer("g").subscribe("Orders", tags);
     (client, builder)
 }
@@ -64,7 +63,7 @@ async fn an_orderly_consumer_goes_on_behind_a_skipped_message_and_a_repeat_skips
     let (tell, mut told) = unbounded_channel();
     let (_client, builder) = member(&server, "mine");
     let listener = builder.orderly(move |message| {
-        let is_done = message.body != POISON && tell.send(message.body.clone()).is_ok();
+        let is_done = message.body != POISON && tell.send(message.body.to_vec()).is_ok();
         ready(if is_done { OrderlyAction::Done } else { OrderlyAction::Suspend })
     });
     let _consumer = listener.await.unwrap();
@@ -112,10 +111,10 @@ async fn a_teams_user_chooses_among_hanging_messages_and_redrives_the_skipped_on
         shop.done(&format!("send shop-orders poison --queue {queue}"));
     }
     let options = ClientOptions::new().credentials(Credentials::new("shop", "secret"));
-    let client = Client::with_options(&real::env(), server.nameserver(), options).unwrap();
+    let client = Client::with_options(server.nameserver(), options).unwrap();
     let (tell, mut told) = unbounded_channel();
     let listener = client.push_consumer("shop-g").subscribe("shop-orders", "*").concurrently(move |message| {
-        let is_redriven = message.queue.topic != "shop-orders" && tell.send(message.body.clone()).is_ok();
+        let is_redriven = message.queue.topic != "shop-orders" && tell.send(message.body.to_vec()).is_ok();
         async move {
             if !is_redriven {
                 pending::<()>().await;

@@ -1,7 +1,6 @@
 //! `metaq txn`.
 
 use metaq::client::{Client, LocalTransaction, Message};
-use metaq::env::real;
 
 use crate::cluster::transactions::{ROLLBACK, end, send_half};
 use crate::support::Server;
@@ -10,7 +9,7 @@ use crate::support::Server;
 async fn transactions_are_listed_shown_and_decided() {
     let server = Server::start();
     assert_eq!(server.json(&["txn", "list"]), serde_json::json!([]));
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Unknown }).unwrap();
     let mut ids = Vec::new();
     for body in ["a", "b", "c"] {
@@ -37,7 +36,7 @@ async fn transactions_are_listed_shown_and_decided() {
 async fn a_transaction_that_was_given_up_can_still_be_committed() {
     let server = Server::with(&["--set", "transactionCheckInterval=100"]);
     server.done("cluster config set all transactionCheckMax=0 transactionTimeOut=0");
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Unknown }).unwrap();
     let sent = producer.send(Message::new("Orders", "a"), |_| async { LocalTransaction::Unknown }).await.unwrap();
     let id = sent.half.message_id;
@@ -54,7 +53,7 @@ async fn a_half_message_of_a_deleted_topic_stays_out_of_a_new_one() {
     let server = Server::with(&["--set", "transactionCheckInterval=100"]);
     server.done("cluster config set all transactionTimeOut=600000");
     server.done("topic create Orders");
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
     let sent = producer.send(Message::new("Orders", "old"), |_| async { LocalTransaction::Unknown }).await.unwrap();
     server.done("topic delete Orders --yes");

@@ -1,7 +1,6 @@
 //! A topic's views say where its messages are that no queue shows.
 
 use metaq::client::{Client, LocalTransaction, Message};
-use metaq::env::real;
 use serde_json::{Value, json};
 
 use crate::support::Server;
@@ -41,7 +40,7 @@ fn delayed_messages_are_counted_until_they_are_due_or_gone() {
 #[tokio::test(flavor = "multi_thread")]
 async fn half_messages_are_counted_while_their_transaction_is_open() {
     let server = Server::start();
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let producer = client.producer("shop").transactional(|_| async { LocalTransaction::Unknown }).unwrap();
     let mut ids = Vec::new();
     for topic in ["Orders", "Orders", "Refunds"] {

@@ -3,7 +3,6 @@
 use std::future::{pending, ready};
 
 use metaq::client::{Action, Client, ConsumeFrom};
-use metaq::env::real;
 use metaq::proto::remoting::{Command, request};
 use serde_json::Value;
 
@@ -115,7 +114,7 @@ async fn each_group_has_its_own_state_and_a_passed_offset_is_not_called_consumed
         server.done(&format!("group reset {group} T --to begin --yes"));
     }
     server.done("send T body -k k -t red");
-    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let client = Client::new(server.nameserver()).unwrap();
     let member = |group, tags| client.push_consumer(group).subscribe("T", tags).consume_from(ConsumeFrom::First);
     let _members = [
         member("done", "*").concurrently(|_| ready(Action::Done)).await.unwrap(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use metaq::client::{Client, Error, Message, MessageQueue, ResetTo};
-use metaq::env::{Millis, real};
+use metaq::env::Millis;
 use metaq::proto::body::{SubscriptionGroupConfig, TopicConfig, to_vec};
 use metaq::proto::remoting::Response;
 
@@ -80,7 +80,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     assert!(admin.groups_of_topic("Orders").await.unwrap().contains("cg"));
 
     let found = eventually(async || {
-        let found = admin.messages_by_key("Orders", "k1", Millis(0), Millis(i64::MAX), 10).await.unwrap();
+        let found = admin.messages_by_key("Orders", "k1", Millis(0).into(), Millis(i64::MAX).into(), 10).await.unwrap();
         (!found.is_empty()).then_some(found)
     })
     .await;
@@ -100,7 +100,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
 async fn nothing_is_reset_or_deleted_past_a_broker_without_a_master() {
     let only_a_slave = to_vec(&route([("broker-a", 1, "127.0.0.1:1")].into_iter()));
     let nameserver = ScriptedServer::start(move |_| Some(Response::success().with_body(only_a_slave.clone()))).await;
-    let admin = Client::new(&real::env(), &nameserver.address).unwrap().admin();
+    let admin = Client::new(&nameserver.address).unwrap().admin();
     let queue = MessageQueue { topic: "Orders".into(), broker_name: "broker-a".into(), queue_id: 0 };
     let refusal = Err(Error::NoBroker { broker: "broker-a".into() });
     assert_eq!(admin.reset_queue("billing", &queue, 0).await, refusal);

@@ -67,7 +67,7 @@ async fn what_fails_comes_again_after_the_delay_that_was_chosen() {
         };
         assert_eq!((&*again.topic, again.queue.topic.as_str(), again.reconsume_times), ("Orders", "%RETRY%cg", 1));
         assert_eq!(once.message_id(), again.message_id());
-        assert!(again.stored_at.since(once.stored_at) >= 1000);
+        assert!(again.stored_at >= once.stored_at + Duration::from_secs(1));
     }
     consumer.stop(LIMIT).await;
 }
@@ -185,7 +185,7 @@ async fn a_new_group_begins_where_it_is_told() {
         // A time between the two.
         let later = cluster.env.clock.now();
         let queue = client.admin().queues("Orders").await.unwrap().remove(0);
-        client.admin().search_offset(&queue, later).await.unwrap() == 2
+        client.admin().search_offset(&queue, later.into()).await.unwrap() == 2
     })
     .await;
     let middle = cluster.env.clock.now();
@@ -194,7 +194,7 @@ async fn a_new_group_begins_where_it_is_told() {
         ("first", ConsumeFrom::First, BTreeSet::from(["m0", "m1", "m2", "m3"])),
         // The queue is so young that its first message is still there: nothing may be missed.
         ("last", ConsumeFrom::Last, BTreeSet::from(["m0", "m1", "m2", "m3"])),
-        ("time", ConsumeFrom::Time(middle), BTreeSet::from(["m2", "m3"])),
+        ("time", ConsumeFrom::Time(middle.into()), BTreeSet::from(["m2", "m3"])),
     ] {
         let seen = Seen::default();
         let consumer = client.push_consumer(group).subscribe("Orders", "*").consume_from(from);

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumer};
-use metaq::env::real;
 use metaq::proto::body::to_vec;
 use metaq::proto::remoting::{Response, response};
 use parking_lot::Mutex;
@@ -21,7 +20,7 @@ async fn a_nameserver_that_hangs_stops_no_send() {
     for (list, topic) in
         [([&hangs.address, &cluster.nameserver()], "Orders"), ([&cluster.nameserver(), &hangs.address], "New")]
     {
-        let client = Client::new(&cluster.env, &format!("{};{}", list[0], list[1])).unwrap();
+        let client = Client::new(&format!("{};{}", list[0], list[1])).unwrap();
         client.producer("pg").start().unwrap().send(Message::new(topic, "a")).await.unwrap();
     }
 }
@@ -36,7 +35,7 @@ async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
     let hangs = ScriptedServer::start(|_| None).await;
     for (others, expected) in [([&fresh, &hangs], "new:1"), ([&hangs, &stale], "old:1")] {
         let list = format!("{};{};{}", stale.address, others[0].address, others[1].address);
-        let route = Client::new(&real::env(), &list).unwrap().admin().route("Orders").await.unwrap();
+        let route = Client::new(&list).unwrap().admin().route("Orders").await.unwrap();
         assert_eq!(route.broker_datas[0].broker_addrs[&0], expected);
     }
 }
@@ -47,7 +46,7 @@ async fn looking_for_a_new_route_ends_with_the_send() {
     let known = to_vec(&route([("a", 0, broker.address.as_str())].into_iter()));
     let asked = AtomicBool::new(false);
     let once = move |_: &_| (!asked.swap(true, Ordering::SeqCst)).then(|| Response::success().with_body(known.clone()));
-    let client = Client::new(&real::env(), &ScriptedServer::start(once).await.address).unwrap();
+    let client = Client::new(&ScriptedServer::start(once).await.address).unwrap();
     let producer = client.producer("pg").timeout(Duration::from_millis(500)).start().unwrap();
     // A NameServer is waited for 3 s.
     timeout(Duration::from_millis(2_900), producer.send(Message::new("Orders", "a"))).await.unwrap().unwrap_err();
@@ -60,7 +59,7 @@ async fn a_reader_goes_on_behind_what_has_expired() {
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     for _ in 0..20 {
-        producer.send(Message::new("Orders", [b'x'; 2000])).await.unwrap();
+        producer.send(Message::new("Orders", vec![b'x'; 2000])).await.unwrap();
     }
     let store = &cluster.broker(0).backend().log.store;
     eventually(async || store.delete_oldest_segments(1).await.unwrap().0 > 0).await;
@@ -76,7 +75,7 @@ async fn a_stop_ends_whatever_is_under_way() {
     let cluster = Cluster::start(1, "").await;
     let hangs = ScriptedServer::start(|_| None).await;
     cluster.make_topic("Orders", 4).await;
-    let lost = Client::new(&cluster.env, &hangs.address).unwrap();
+    let lost = Client::new(&hangs.address).unwrap();
     let admin = lost.admin();
     let (route, ()) = timeout(LIMIT, futures::future::join(admin.route("Orders"), lost.close())).await.unwrap();
     assert!(route.is_err());
@@ -108,7 +107,7 @@ async fn of_ten_sends_the_one_without_an_answer_is_told() {
     let stored = || Response::success().with("msgId", "00").with("queueId", "0").with("queueOffset", "0");
     let broker = ScriptedServer::start(move |command| (command.body != b"4").then(stored)).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;
-    let producer = Client::new(&real::env(), &nameserver.address).unwrap().producer("pg").start().unwrap();
+    let producer = Client::new(&nameserver.address).unwrap().producer("pg").start().unwrap();
     let sends = (0..10).map(|number| producer.send(Message::new("Orders", number.to_string())));
     for (number, result) in futures::future::join_all(sends).await.into_iter().enumerate() {
         assert_eq!(result.err().map(|error| error.may_be_stored()), (number == 4).then_some(true));

@@ -5,7 +5,6 @@ use std::time::Duration;
 use futures::poll;
 use metaq::Embedded;
 use metaq::client::{Action, Client, ConsumeFrom, Error, Message};
-use metaq::env::real;
 use tempfile::TempDir;
 
 use super::support::{push, send};
@@ -13,13 +12,12 @@ use crate::support::{ANY_DISK_SPACE, Cluster, LIMIT};
 
 #[tokio::test]
 async fn two_clients_in_one_process_have_two_clusters() {
-    let env = real::env();
     let folders = [TempDir::new().unwrap(), TempDir::new().unwrap()];
     let mut clusters = Vec::new();
     for (number, folder) in folders.iter().enumerate() {
         let settings = format!("{}autoCreateTopicEnable=true", ANY_DISK_SPACE);
-        let cluster = Embedded::start(&env, folder.path(), &settings).await.unwrap();
-        let client = Client::new(&env, cluster.nameserver()).unwrap();
+        let cluster = Embedded::start(folder.path(), &settings).await.unwrap();
+        let client = Client::new(cluster.nameserver()).unwrap();
         let producer = client.producer("shop").start().unwrap();
         let sent = producer.send(Message::new("Orders", format!("of cluster {number}"))).await.unwrap();
         assert_eq!(sent.offset, 0, "it is the first one there");
@@ -41,7 +39,7 @@ async fn two_clients_in_one_process_have_two_clusters() {
 #[tokio::test]
 async fn a_cluster_in_a_process_refuses_settings_that_are_none() {
     let folder = TempDir::new().unwrap();
-    let error = Embedded::start(&real::env(), folder.path(), "flushDiskTyp=SYNC_FLUSH").await.err().unwrap();
+    let error = Embedded::start(folder.path(), "flushDiskTyp=SYNC_FLUSH").await.err().unwrap();
     assert!(error.to_string().contains("flushDiskTyp"), "{error}");
 }
 

@@ -10,7 +10,7 @@ use metaq::client::{
     Action, Allocation, AutoBatch, Client, ConsumeFrom, Error, LocalTransaction, Message, NextPull, OrderlyAction,
     ProducerBuilder, PullConsumerBuilder, PushConsumerBuilder,
 };
-use metaq::env::{Millis, real};
+use metaq::env::Millis;
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::message::sys_flag;
 use metaq::proto::remoting::{Command, Response, request, response};
@@ -38,7 +38,7 @@ fn assert_names(option: &str, error: Option<Error>) {
 /// Nothing is asked of any server for an option that cannot be.
 #[tokio::test]
 async fn an_option_beyond_its_range_is_named() {
-    let client = Client::new(&real::env(), "127.0.0.1:1").unwrap();
+    let client = Client::new("127.0.0.1:1").unwrap();
     let batch = |bytes, hold| AutoBatch { bytes, hold };
     type Set<B> = fn(B) -> B;
     let producers: [(&str, Set<ProducerBuilder>); 9] = [
@@ -108,7 +108,7 @@ async fn sent_to(
     });
     let broker = broker.await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     (broker, client, nameserver)
 }
 
@@ -210,7 +210,7 @@ async fn a_new_topic_has_the_queues_its_first_producer_wants() {
 /// What a consumer asks of its broker.
 #[tokio::test]
 async fn a_consumer_asks_as_it_is_told() {
-    let from_time = ConsumeFrom::Time(Millis(1_234));
+    let from_time = ConsumeFrom::Time(Millis(1_234).into());
     for (from, told, begins) in [
         (ConsumeFrom::First, "CONSUME_FROM_FIRST_OFFSET", "0"),
         (ConsumeFrom::Last, "CONSUME_FROM_LAST_OFFSET", "9"),
@@ -226,8 +226,7 @@ async fn a_consumer_asks_as_it_is_told() {
             _ => None,
         })
         .await;
-        let env = real::env();
-        let client = Client::new(&env, &nameserver.address).unwrap();
+        let client = Client::new(&nameserver.address).unwrap();
         let consumer = push(&client).consume_from(from).pull_batch(7).long_poll(1_234 * MS).max_reconsume_times(5);
         let _consumer = consumer.concurrently(|_| async { Action::Done }).await.unwrap();
         let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;

@@ -74,7 +74,7 @@ async fn a_reader_goes_where_it_likes() {
     for (to, expected) in [
         (Position::Offset(3), vec!["m3", "m4"]),
         (Position::Begin, vec!["m0", "m1", "m2", "m3", "m4"]),
-        (Position::Time(metaq::env::Millis(0)), vec!["m0", "m1", "m2", "m3", "m4"]),
+        (Position::Time(metaq::env::Millis(0).into()), vec!["m0", "m1", "m2", "m3", "m4"]),
     ] {
         reader.seek(&queue, to).await.unwrap();
         assert_eq!(poll(&mut reader, expected.len()).await, expected, "{to:?}");

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metaq::client::{AutoBatch, Client, Durability, Error, Message, MessageQueue};
-use metaq::env::real;
 use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
 use metaq::proto::remoting::{Command, Response, request, response};
 
@@ -29,7 +28,7 @@ async fn a_message_arrives_as_it_was_sent() {
     for (name, value) in [("TAGS", "paid"), ("KEYS", "k1 k2"), ("region", "eu"), ("UNIQ_KEY", &sent.message_id)] {
         assert_eq!(properties::find(&text, name), Some(value));
     }
-    assert_eq!(client.admin().message_by_id(&sent.offset_message_id).await.unwrap().body, b"a book");
+    assert_eq!(client.admin().message_by_id(&sent.offset_message_id).await.unwrap().body, "a book");
 }
 
 #[tokio::test]
@@ -42,7 +41,7 @@ async fn a_message_with_a_time_can_be_taken_back_until_it_comes() {
     assert_eq!(producer.recall("Orders", &handle).await.unwrap(), sent.message_id);
     let error = producer.recall("Orders", "nonsense").await.unwrap_err();
     assert!(matches!(error, Error::Invalid(_)), "{error}");
-    let over = producer.send(Message::new("Orders", "at once").deliver_at(metaq::env::Millis(1))).await.unwrap();
+    let over = producer.send(Message::new("Orders", "at once").deliver_at(metaq::env::Millis(1).into())).await.unwrap();
     assert_eq!(over.recall_handle, None);
 }
 
@@ -105,7 +104,7 @@ async fn a_hanging_broker_leaves_time_for_another() {
     let hanging = ScriptedServer::start(|_| None).await;
     let working = ScriptedServer::start(|_| Some(sent_response())).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &hanging.address), ("b", &working.address)]).await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let producer = client.producer("pg").timeout(Duration::from_secs(2)).start().unwrap();
     let mut failed = Vec::new();
     for _ in 0..2 {
@@ -129,7 +128,7 @@ async fn errors_say_what_is_known() {
         [(&busy, true, false, 3), (&illegal, false, false, 1), (&hanging, true, true, 1)]
     {
         let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
-        let client = Client::new(&real::env(), &nameserver.address).unwrap();
+        let client = Client::new(&nameserver.address).unwrap();
         let producer = client.producer("pg").timeout(Duration::from_secs(1)).start().unwrap();
         let error = producer.send(Message::new("Orders", "a")).await.unwrap_err();
         assert_eq!((error.retryable(), error.may_be_stored()), (retryable, unknown), "{error}");
@@ -137,7 +136,7 @@ async fn errors_say_what_is_known() {
         let error = producer.send(Message::new("Unknown", "a")).await.unwrap_err();
         assert_eq!(error.error, Error::NoRoute { topic: "Unknown".into() });
     }
-    let client = Client::new(&real::env(), "127.0.0.1:1").unwrap();
+    let client = Client::new("127.0.0.1:1").unwrap();
     let error = client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap_err();
     assert!(matches!(error.error, Error::NoNameServer { .. }) && !error.may_be_stored(), "{error}");
 }
@@ -149,7 +148,7 @@ async fn ordered_sends_are_repeated_only_where_nothing_was_stored() {
     for (code, tries) in codes.into_iter().zip([3, 1]) {
         let server = ScriptedServer::start(move |_| Some(Response::error(code, "no"))).await;
         let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
-        let client = Client::new(&real::env(), &nameserver.address).unwrap();
+        let client = Client::new(&nameserver.address).unwrap();
         let producer = client.producer("pg").start().unwrap();
         producer.send_ordered(Message::new("Orders", "a"), "key").await.unwrap_err();
         assert_eq!(server.asked(request::SEND_MESSAGE_V2).len(), tries);
@@ -163,7 +162,7 @@ async fn stored_but_less_safe_than_asked_is_no_error() {
     {
         let server = ScriptedServer::start(move |_| Some(Response { code, ..sent_response() })).await;
         let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
-        let client = Client::new(&real::env(), &nameserver.address).unwrap();
+        let client = Client::new(&nameserver.address).unwrap();
         let sent = client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
         assert_eq!((sent.durability, sent.offset), (durability, 7));
     }
@@ -190,7 +189,7 @@ async fn a_master_that_is_being_replaced_is_waited_for() {
     let address = broker.address.clone();
     let say = move |asked| route([("broker-a", i64::from(asked < 2), &*address)].into_iter());
     let nameserver = ScriptedServer::nameserver_saying("Orders", say).await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let producer = client.producer("pg").timeout(LIMIT).start().unwrap();
     let any = Message::new("Orders", "a");
     let ordered = Message::new("Orders", "b");
@@ -264,7 +263,7 @@ async fn sends_may_be_given_up() {
     })
     .await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("a", &hanging.address)]).await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let producer = client.producer("pg").in_flight_max(1, 1024).start().unwrap();
     let given_up =
         tokio::time::timeout(Duration::from_millis(200), producer.send(Message::new("Orders", "first"))).await;

@@ -20,7 +20,7 @@ fn billing(client: &Client) -> SimpleConsumerBuilder {
 async fn send(client: &Client, topic: &str, bodies: &[&str]) {
     let producer = client.producer("shop").start().unwrap();
     for body in bodies {
-        producer.send(Message::new(topic, *body).tag(*body)).await.unwrap();
+        producer.send(Message::new(topic, body.to_string()).tag(*body)).await.unwrap();
     }
     producer.close().await;
 }
@@ -163,7 +163,7 @@ async fn a_failed_fifo_receive_repeats_its_attempt_id() {
     })
     .await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
-    let client = Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let consumer = billing(&client).fifo().start().await.unwrap();
     assert_eq!(consumer.receive(Duration::ZERO).await.unwrap_err().code(), Some(response::SYSTEM_BUSY));
     assert_eq!(consumer.receive(LIMIT).await.unwrap_err().code(), Some(response::NO_PERMISSION));
@@ -179,7 +179,7 @@ async fn bad_options_and_lasting_refusals_are_errors() {
     for (builder, says) in [
         (billing(&client).batch_size(33), "batch_size"),
         (billing(&client).invisible_for(Duration::ZERO), "invisible_for"),
-        (billing(&client).consume_from(ConsumeFrom::Time(cluster.env.clock.now())), "cannot start at a time"),
+        (billing(&client).consume_from(ConsumeFrom::Time(cluster.env.clock.now().into())), "cannot start at a time"),
         (client.simple_consumer("billing"), "at least one topic"),
     ] {
         assert!(matches!(builder.start().await, Err(Error::Invalid(what)) if what.contains(says)), "{says}");

@@ -44,7 +44,7 @@ async fn each_request_gets_its_own_reply() {
     };
     let replies = join_all(bodies.iter().map(ask)).await;
     for (body, reply) in bodies.iter().zip(replies) {
-        assert_eq!(String::from_utf8(reply.body.clone()).unwrap(), body.chars().rev().collect::<String>());
+        assert_eq!(String::from_utf8(reply.body.to_vec()).unwrap(), body.chars().rev().collect::<String>());
         assert_eq!(&*reply.topic, "DefaultCluster_REPLY_TOPIC");
     }
     consumer.stop(LIMIT).await;
@@ -93,7 +93,7 @@ async fn a_traced_message_tells_its_story() {
         silent.producer("pg").start().unwrap().send(Message::new("Orders", "b").key("order-2")).await.unwrap();
     let listen = |message: Arc<metaq::client::Received>| async move {
         match message.reconsume_times {
-            0 if message.body == b"a" => Action::RetryAtLevel(1),
+            0 if message.body == "a" => Action::RetryAtLevel(1),
             _ => Action::Done,
         }
     };

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use metaq::client::{Action, Client};
-use metaq::env::real;
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::remoting::{Command, Response, request, response};
 use parking_lot::Mutex;
@@ -62,8 +61,7 @@ async fn nothing_begins_before_its_start_is_known() {
         })
     })
     .await;
-    let env = real::env();
-    let client = Client::new(&env, &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let _consumer = push(&client).concurrently(|_| async { Action::Done }).await.unwrap();
     let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
     assert_eq!(pull.ext("queueOffset"), Some("5000"));
@@ -80,7 +78,7 @@ async fn a_start_at_the_end_is_committed_before_the_first_pull() {
         _ => None,
     })
     .await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let _consumer = client.pull_consumer("cg").subscribe("Orders", "*").start().await.unwrap();
     eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
     let commits = broker.asked(request::UPDATE_CONSUMER_OFFSET);
@@ -98,7 +96,7 @@ async fn a_reader_that_commits_nothing_goes_on_where_the_broker_has_moved_it() {
         _ => None,
     })
     .await;
-    let client = Client::new(&real::env(), &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let queues = client.admin().queues("Orders").await.unwrap();
     let mut reader = client.reader().assign(queues).start().await.unwrap();
     assert_eq!(poll(&mut reader, 1).await, ["m0"]);
@@ -116,8 +114,7 @@ async fn a_message_that_nobody_takes_back_is_tried_again_here() {
         _ => None,
     })
     .await;
-    let env = real::env();
-    let client = Client::new(&env, &nameserver.address).unwrap();
+    let client = Client::new(&nameserver.address).unwrap();
     let seen = Seen::default();
     let heard = seen.clone();
     let server = broker.clone();

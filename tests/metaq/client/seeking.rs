@@ -77,13 +77,13 @@ async fn a_push_consumer_goes_where_it_is_told_and_its_group_with_it() {
     let mut wanted: Vec<i64> = (0..10).collect();
     listener.wait(&wanted).await;
     let committed = async || client.admin().committed("cg", &queue).await.unwrap();
-    let late = Position::Time(Millis(cluster.env.clock.now().0 + 60_000));
+    let late = Position::Time(Millis(cluster.env.clock.now().0 + 60_000).into());
     for (to, offset) in [
         (Position::Offset(7), 7),
         (Position::End, 10),
         (Position::Begin, 0),
         (late, 10),
-        (Position::Time(Millis(0)), 0),
+        (Position::Time(Millis(0).into()), 0),
     ] {
         consumer.seek(&queue, to).await.unwrap();
         wanted.extend(offset..10);

@@ -1,7 +1,6 @@
 //! Routes from a NameServer that is cut off from the others.
 
 use metaq::client::{Client, Error};
-use metaq::env::real;
 use metaq::proto::body::to_vec;
 use metaq::proto::remoting::Response;
 
@@ -18,7 +17,7 @@ async fn a_route_that_may_be_stale_counts_unless_most_nameservers_lack_its_topic
     let second = ScriptedServer::nameserver("Other", &[]).await;
     let addresses = [cut_off.address, first.address, second.address];
     let route_by = async |count: usize| {
-        let client = Client::new(&real::env(), &addresses[..count].join(";")).unwrap();
+        let client = Client::new(&addresses[..count].join(";")).unwrap();
         client.admin().route("Deleted").await
     };
     assert!(route_by(2).await.is_ok(), "one NameServer may just have started");

@@ -22,7 +22,7 @@ async fn seen(cluster: &Cluster) -> Arc<Mutex<Vec<String>>> {
     let client = cluster.client();
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let consumer = consumer.concurrently(move |message| {
-        heard.lock().push(String::from_utf8(message.body.clone()).unwrap());
+        heard.lock().push(String::from_utf8(message.body.to_vec()).unwrap());
         async { metaq::client::Action::Done }
     });
     let consumer = consumer.await.unwrap();
@@ -104,7 +104,7 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
     });
     let broker = broker.await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
-    let client = metaq::client::Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
+    let client = metaq::client::Client::new(&nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
     let done = producer.send(Message::new("Orders", "a"), |_| async { panic!("it must not run") }).await.unwrap();
     assert_eq!((done.state, done.told), (LocalTransaction::Rollback, Ok(())));
@@ -140,7 +140,7 @@ async fn back_checks_are_answered_whatever_fields_they_have() {
     ];
     let (asking, mut answers) = asking(back_checks.to_vec()).await;
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &asking)]).await;
-    let client = metaq::client::Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
+    let client = metaq::client::Client::new(&nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
     // The connection is made by the send, which is never answered.
     let sending = tokio::spawn(async move {

@@ -95,7 +95,7 @@ fn a_member_that_was_away_continues_expired_queues_and_serves_nothing_of_a_delet
 /// Sends with the default options until it is told to stop, and returns what it sent. No send may fail.
 #[tokio::main(flavor = "current_thread")]
 async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTreeSet<String> {
-    let client = Client::new(&real::env(), nameservers).unwrap();
+    let client = Client::new(nameservers).unwrap();
     let producer = client.producer("pg").start().unwrap();
     let mut sent = BTreeSet::new();
     while !stop.load(Ordering::Acquire) {

@@ -99,7 +99,7 @@ async fn a_redriven_letter_follows_its_group_to_pulling_members() {
     server.done("topic create Orders -q 2");
     server.done("group create cg --retries 0");
     server.done("send Orders failed");
-    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let client = metaq::client::Client::new(server.nameserver()).unwrap();
     let receiver = client.simple_consumer(GROUP).subscribe(TOPIC, "*").start().await.unwrap();
     let mut failed = receiver.receive(LIMIT).await.unwrap().remove(0);
     receiver.change_invisible(&mut failed, ms(1)).await.unwrap();
@@ -136,7 +136,7 @@ async fn the_log_names_an_unordered_group_of_a_fifo_topic_and_mixed_members_once
     let server = Server::start();
     server.done("topic create Orders -q 1 --type fifo");
     server.done(&format!("group create {GROUP} --orderly false"));
-    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let client = metaq::client::Client::new(server.nameserver()).unwrap();
     let receiver = client.simple_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
     let receiver = receiver.start().await.unwrap();
     assert!(receiver.receive(ms(300)).await.unwrap().is_empty());

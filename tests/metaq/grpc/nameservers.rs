@@ -81,7 +81,7 @@ async fn a_restart_of_the_nameserver_fails_no_send_and_its_routes_return_at_once
     nameserver.stop().await;
     assert_eq!(code_of(&grpc, &sending(plain("meanwhile"))).await, code::OK);
     let _nameserver = start().await;
-    let admin = metaq::client::Client::new(&env, &address.to_string()).unwrap().admin();
+    let admin = metaq::client::Client::new(&address.to_string()).unwrap().admin();
     eventually(async || {
         assert_eq!(code_of(&grpc, &sending(plain("after"))).await, code::OK);
         admin.route(TOPIC).await.ok()

@@ -23,7 +23,7 @@ async fn the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
         assert_eq!(up.http().get(&format!("/api/v1/messages/{id}{query}")).status, 404);
     }
     assert_eq!(up.http().data("GET", &format!("/dead-letters/g?id={id}"), "").to_string(), "[]");
-    let admin = Client::new(&real::env(), up.nameserver()).unwrap().admin();
+    let admin = Client::new(up.nameserver()).unwrap().admin();
     assert!(matches!(admin.consume_directly("g", "member", &id).await, Err(Error::NoBroker { .. })));
     stranger.set_nonblocking(true).unwrap();
     assert_eq!(stranger.accept().unwrap_err().kind(), ErrorKind::WouldBlock);

@@ -389,7 +389,7 @@ async fn a_reset_names_the_removed_queues_that_it_moves() {
     let (server, port) = &shop();
     server.done("topic update Orders -q 2");
     server.done("send Orders x y --queue 1");
-    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let client = metaq::client::Client::new(server.nameserver()).unwrap();
     let consumer = client.simple_consumer("g").subscribe("Orders", "*").start().await.unwrap();
     consumer.receive(std::time::Duration::from_secs(20)).await.unwrap();
     server.done("topic update Orders -q 1 --force");

@@ -1,7 +1,6 @@
 //! Reading large messages, and many.
 
 use metaq::client::{Client, Message};
-use metaq::env::real;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -25,7 +24,7 @@ fn capped(mib: libc::rlim_t, queues: usize) -> Server {
 
 /// Returns the offset ids.
 async fn send(up: &Server, message: Message, count: usize, compress_above: Option<usize>) -> Vec<String> {
-    let client = Client::new(&real::env(), up.nameserver()).unwrap();
+    let client = Client::new(up.nameserver()).unwrap();
     let producer = client.producer("p").compress_above(compress_above).timeout(std::time::Duration::from_secs(30));
     let producer = producer.start().unwrap();
     let mut ids = Vec::new();
@@ -52,7 +51,7 @@ fn column(rows: &Value, key: &str) -> Vec<Value> {
 async fn lists_of_compressed_bodies_stay_within_memory() {
     let up = capped(512, 1);
     let body = "a".repeat(3_000_000);
-    let ids = send(&up, Message::new(LETTERS, &*body).key("k"), 100, Some(4096)).await;
+    let ids = send(&up, Message::new(LETTERS, body.clone()).key("k"), 100, Some(4096)).await;
     wait_for_letters(&up, 100);
     for (method, path, rows) in
         [("GET", "/dead-letters/g?max=100", 100), ("POST", "/dead-letters/g/redrive?dryRun", 100), ("GET", FIND, 64)]
@@ -101,7 +100,7 @@ fn the_start_of_a_text_is_a_text() {
 async fn commands_read_many_messages_in_order() {
     let count: usize = 100_000;
     let up = capped(512, 8);
-    let producer = Client::new(&real::env(), up.nameserver()).unwrap().producer("p").start().unwrap();
+    let producer = Client::new(up.nameserver()).unwrap().producer("p").start().unwrap();
     // Filters and large messages end pulls early or late, which must not lose or repeat what was pulled ahead.
     let message = |number: usize| {
         let body = if number % 10_000 == 300 { vec![b'a'; 300_000] } else { number.to_string().into() };

@@ -51,8 +51,7 @@ async fn a_denial_has_its_effect_or_is_refused() {
         format!("aclEnable=true\naclFile={}", put(folder.path(), "plain_acl.yml", format!("accounts: [{{{account}}}]")))
     };
     for line in ["Clo*=DENY", "Closed,Other=DENY", "Closed，Other=SUB", "%RETRY%g=DENY"] {
-        let error =
-            Embedded::start(&real::env(), folder.path(), &settings("PUB", &format!("'{line}'"))).await.err().unwrap();
+        let error = Embedded::start(folder.path(), &settings("PUB", &format!("'{line}'"))).await.err().unwrap();
         assert!(format!("{error:#}").contains(&format!("`{line}` would have no effect")), "{error:#}");
     }
     start(&settings("DENY", "'Op*=PUB'")).process.wait_for("`Op*=PUB` has no effect");

@@ -53,13 +53,13 @@ async fn start(settings: &str) -> (Embedded, TempDir) {
 }
 
 async fn start_in(data: &TempDir, settings: &str) -> Embedded {
-    Embedded::start(&real::env(), data.path(), &format!("{}{settings}", ANY_DISK_SPACE)).await.unwrap()
+    Embedded::start(data.path(), &format!("{}{settings}", ANY_DISK_SPACE)).await.unwrap()
 }
 
 /// Asks the NameServer and the broker over new connections.
 async fn reach(cluster: &Embedded, tls: Option<TlsOptions>) -> Result<(), String> {
     let options = tls.into_iter().fold(ClientOptions::new(), ClientOptions::tls);
-    let client = Client::with_options(&real::env(), cluster.nameserver(), options).unwrap();
+    let client = Client::with_options(cluster.nameserver(), options).unwrap();
     let groups = client.admin().groups().await;
     client.close().await;
     groups.map(drop).map_err(|error| error.to_string())
@@ -88,7 +88,7 @@ async fn large_messages_cross_whole_and_the_certificate_outlasts_a_restart() {
     first.stop().await.unwrap();
     let cluster = start_in(&data, "tls.server.mode=enforcing").await;
     let options = ClientOptions::new().tls(TlsOptions::new().ca_file(pinned));
-    let client = Client::with_options(&real::env(), cluster.nameserver(), options).unwrap();
+    let client = Client::with_options(cluster.nameserver(), options).unwrap();
     client.admin().create_topic("Orders", 1).await.unwrap();
     // They do not compress, and together they are more than the sockets hold.
     let random =
@@ -127,7 +127,7 @@ async fn keys_are_read_in_each_form_or_refused_by_name() {
         ("authorizationEnabled=true".to_owned(), "needs authenticationEnabled"),
         ("authenticationEnabled=true\nauthenticationProvider=com.example.Ldap".to_owned(), "no plugins"),
     ] {
-        let error = Embedded::start(&real::env(), TempDir::new().unwrap().path(), &settings).await.err().expect(why);
+        let error = Embedded::start(TempDir::new().unwrap().path(), &settings).await.err().expect(why);
         assert!(format!("{error:#}").contains(why), "{error:#}");
     }
 }

@@ -37,7 +37,7 @@ impl Scene {
         let data = TempDir::new().unwrap();
         *faults.space.lock() = Some(Space { total: 100 << 30, available: 90 << 30 });
         let settings = format!("{KEEP_NOTHING}{settings}");
-        let cluster = Embedded::start(&env, data.path(), &settings).await.unwrap();
+        let cluster = Embedded::start_in(&env, data.path(), &settings).await.unwrap();
         let scene = Scene { cluster, env, settings, faults, data };
         for line in lines {
             scene.done(line).await;
@@ -52,7 +52,7 @@ impl Scene {
         }
         // A restart syncs the queues, which a deletion waits for.
         self.cluster.stop().await.unwrap();
-        Scene { cluster: Embedded::start(&self.env, self.data.path(), &self.settings).await.unwrap(), ..self }
+        Scene { cluster: Embedded::start_in(&self.env, self.data.path(), &self.settings).await.unwrap(), ..self }
     }
 
     async fn json(&self, line: &str) -> Value {

@@ -77,7 +77,7 @@ impl Cluster {
 
     /// A client of the library, of its own, as another process would have.
     pub fn client(&self) -> metaq::client::Client {
-        metaq::client::Client::new(&self.env, &self.nameserver()).unwrap()
+        metaq::client::Client::new(&self.nameserver()).unwrap()
     }
 
     /// Makes a topic with `queues` queues on every broker, and waits until its route says so.

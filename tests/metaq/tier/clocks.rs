@@ -76,7 +76,7 @@ async fn a_lone_broker_deletes_nothing_after_a_step_until_it_is_confirmed_and_th
     let site = Site::with_folder();
     let (env, error_ms) = machine();
     std::fs::create_dir(site.path("data")).unwrap();
-    let cluster = Embedded::start(&env, &site.path("data"), &settings()).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings()).await.unwrap();
     let client = client_of(&cluster).await;
     client.get(create_topic("Orders", 1, "")).await;
     fill(&client, "Orders").await;
@@ -84,7 +84,7 @@ async fn a_lone_broker_deletes_nothing_after_a_step_until_it_is_confirmed_and_th
     client.get(commit_offset("billing", 3)).await;
     // The stop syncs the queues, which a deletion waits for.
     cluster.stop().await.unwrap();
-    let cluster = Embedded::start(&env, &site.path("data"), &settings()).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings()).await.unwrap();
     let tools = Tools::new(cluster.nameserver());
 
     error_ms.store(WEEK_MS, Ordering::Relaxed);

@@ -117,7 +117,7 @@ async fn an_outage_on_a_full_disk_ends_in_refused_sends_and_not_in_loss() {
     let settings = [&FILES.join("\n"), &site.bucket.join("\n"), "diskSpaceEnoughBytes=0", "cleanResourceInterval=100"];
     let leave_percent = |free: u64| *faults.space.lock() = Some(Space { total: 100 << 20, available: free << 20 });
     leave_percent(90);
-    let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
     let client = client_of(&cluster).await;
     client.get(create_topic("Orders", 1, "")).await;
     fill(&client, "Orders").await;
@@ -142,7 +142,7 @@ async fn a_disk_without_room_for_another_segment_recovers_after_an_outage() {
     let (env, faults) = failing_world();
     s3.state().failure = Some((403, "AccessDenied"));
     let settings = [&site.bucket.join("\n"), "mappedFileSizeCommitLog=65536", &EXPIRED.join("\n")];
-    let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
     let client = client_of(&cluster).await;
     client.get(create_topic("Orders", 1, "")).await;
     let send = async || client.ask(send_command("Orders", "small", &[])).await.code == response::SUCCESS;
@@ -168,7 +168,7 @@ async fn a_machine_without_cas_says_so_and_names_the_setting() {
     faults.no_system_cas.store(true, Ordering::Relaxed);
     let settings =
         format!("tieredStoreUrl=https://{}/bucket\ndiskSpaceEnoughBytes=1\n{}", s3.address, FILES.join("\n"));
-    let cluster = Embedded::start(&env, &site.path("data"), &settings).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings).await.unwrap();
     fill(&client_of(&cluster).await, "Orders").await;
     let tools = Tools::new(cluster.nameserver());
     eventually(async || {

@@ -28,7 +28,7 @@ async fn forced_cleaning_keeps_delayed_messages_and_open_transactions() {
     let quick =
         "diskSpaceEnoughBytes=0\ncleanResourceInterval=100\nflushConsumerOffsetInterval=100\nmessageDelayLevel=20s";
     let settings = [&FILES.join("\n"), &site.bucket.join("\n"), quick].join("\n");
-    let cluster = Embedded::start(&env, &site.path("data"), &settings).await.unwrap();
+    let cluster = Embedded::start_in(&env, &site.path("data"), &settings).await.unwrap();
     let client = client_of(&cluster).await;
     client.get(create_topic("Orders", 1, "")).await;
     client.send("Reminders", "delayed", &[("DELAY", "1")]).await;

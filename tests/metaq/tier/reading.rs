@@ -178,7 +178,7 @@ async fn missed_messages_are_redelivered_from_the_bucket() {
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);
     seek(&server, &server.client().await, "g", COUNT as i64).await;
-    let client = metaq::client::Client::new(&metaq::env::real::env(), server.nameserver()).unwrap();
+    let client = metaq::client::Client::new(server.nameserver()).unwrap();
     let member = client.simple_consumer("g").subscribe("Orders", "*").start().await.unwrap();
     assert!(member.receive(Duration::from_millis(100)).await.unwrap().is_empty());
     assert_eq!(server.json("group missed g --redeliver --yes")["redelivered"], COUNT);

@@ -75,7 +75,7 @@ impl Traffic {
 
     fn client(&self, node: NodeId) -> Client {
         let (nameservers, options) = self.hosts.connection();
-        Client::with_options(&self.hosts.world.env(node), &nameservers, options).expect("the addresses are good")
+        Client::with_options(&nameservers, options.env(&self.hosts.world.env(node))).expect("the addresses are good")
     }
 
     /// The next message's number, and when its send begins.

@@ -94,7 +94,7 @@ impl App {
         stage.world.spawn_local(node, move || async move {
             let nameservers = own.stage.nameservers().join(";");
             let options = security::admin_options();
-            let client = Client::with_options(&own.stage.world.env(node), &nameservers, options)
+            let client = Client::with_options(&nameservers, options.env(&own.stage.world.env(node)))
                 .expect("the addresses are fine");
             let absent = futures::future::join(own.push(&client, AWAY), own.push(&client, TARDY));
             join5(own.produce(&client), own.push(&client, LIVE), own.push(&client, ORDERLY), own.pop(&client), absent)

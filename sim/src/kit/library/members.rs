@@ -13,6 +13,7 @@ use metaq::client::{
 };
 use parking_lot::Mutex;
 
+use super::client_in;
 use crate::checkers::{
     Violation, acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense,
 };
@@ -127,7 +128,7 @@ async fn run(
     asked_to_stop: oneshot::Receiver<()>,
 ) {
     let env = world.env(node);
-    let client = Client::new(&env, &nameservers).expect("the addresses are fine");
+    let client = client_in(&env, &nameservers);
     let seed = env.rng.next_u64();
     let random = Arc::new(Mutex::new(Stream::new(seed, "listener")));
     let mut timing = Stream::new(seed, "patience");

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::client::{AutoBatch, Client, Durability, Message, SendError, Sent};
+use metaq::client::{AutoBatch, Durability, Message, SendError, Sent};
 
+use super::client_in;
 use super::members::queue_of;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
@@ -61,7 +62,7 @@ fn produce_partly_in_order(
     let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(name);
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let producer = client.producer("producers").timeout(SEND_LIMIT).start().expect("the only one");
         let mut stored = 0;
         for _ in 0..count {
@@ -101,7 +102,7 @@ pub fn produce_gathered(
     let nameservers = cluster.nameserver_addresses().join(";");
     let mut random = world.random(name);
     world.clone().spawn(node, async move {
-        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let client = client_in(&world.env(node), &nameservers);
         let batch = AutoBatch { bytes: 2_000, hold: Duration::from_millis(random.between(1, 50)) };
         let producer =
             client.producer("producers").timeout(SEND_LIMIT).auto_batch(batch).start().expect("the only one");

@@ -89,7 +89,7 @@ pub(super) fn run(bench: &Bench, args: &PopArgs) -> Result<()> {
     let options = &target.wire.options;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let results = runtime.block_on(async {
-        let client = Client::with_options(env, &nameservers, options.clone())?;
+        let client = Client::with_options(&nameservers, options.clone())?;
         let masters = client.admin().all_masters_of(&common.topic, None).await?;
         let addresses: Result<Vec<_>> = masters.iter().chain(&grpc).map(|address| resolve(address)).collect();
         let servers = processes(&addresses?);

@@ -90,7 +90,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
     let env = &cluster.env;
     env.disk.create_dir_all(&args.history).context("cannot create the history directory")?;
     let name = format!("run-{}-{:04x}", std::process::id(), env.rng.next_u64() as u16);
-    let recorder = Recorder::create(env, args.history.join(format!("{name}.{EXTENSION}")))?;
+    let recorder = Recorder::create(args.history.join(format!("{name}.{EXTENSION}")))?;
     let works = args.producers + args.consumers > 0;
     let queues = if works { make_topic(&cluster, &args, settling).await? } else { BTreeSet::new() };
 

@@ -118,9 +118,9 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     let from = match args.read.from {
         None => ConsumeFrom::Last,
         // `ConsumeFrom::Last` would read a queue from its beginning while its first message is stored and recent.
-        Some(From::End) => ConsumeFrom::Time(cluster.now()),
+        Some(From::End) => ConsumeFrom::Time(cluster.now().into()),
         Some(From::Begin) => ConsumeFrom::First,
-        Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
+        Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?.into()),
         Some(From::Offset(_)) => {
             let failure = Failure::usage("`--from OFFSET` cannot be used with `--group`");
             let reset = cluster.command(&words!("group reset {} {} --to PLACE", group, args.read.topic));

@@ -85,7 +85,7 @@ impl Printer {
     }
 
     fn human_line(&self, Excerpt { message, is_truncated }: &Excerpt) -> Vec<u8> {
-        let time = time_text(message.stored_at, self.screen.zone);
+        let time = time_text(message.stored_at.into(), self.screen.zone);
         let place = format!("{}/{}@{}", message.queue.broker_name, message.queue.queue_id, message.offset);
         let mut line = format!("{time}  {}  ", escaped(place.as_bytes()));
         if let Some(tag) = message.tag() {

@@ -65,8 +65,8 @@ fn print_message(cluster: &Cluster, message: Received) -> Result<()> {
     line("Queue Offset:", &it.offset);
     line("CommitLog Offset:", &it.physical_offset);
     line("Reconsume Times:", &it.reconsume_times);
-    line("Born Timestamp:", &time_with_millis(it.born_at));
-    line("Store Timestamp:", &time_with_millis(it.stored_at));
+    line("Born Timestamp:", &time_with_millis(it.born_at.into()));
+    line("Store Timestamp:", &time_with_millis(it.stored_at.into()));
     line("Born Host:", &it.born_host);
     line("Store Host:", &it.store_host);
     line("System Flag:", &it.sys_flag);

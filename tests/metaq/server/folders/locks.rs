@@ -73,14 +73,14 @@ async fn a_second_nameserver_on_one_folder_does_not_start() {
 async fn the_lock_holds_within_one_process() {
     let env = real::env();
     let data = TempDir::new().unwrap();
-    let first = Embedded::start(&env, data.path(), "").await.unwrap();
-    assert!(Embedded::start(&env, data.path(), "").await.is_err());
+    let first = Embedded::start(data.path(), "").await.unwrap();
+    assert!(Embedded::start(data.path(), "").await.is_err());
     let second = BrokerHandle::start(&env, config(data.path(), ""), any_port(), None).await;
     assert!(matches!(second.err().expect("a refusal").downcast_ref(), Some(OpenError::Locked { .. })));
     // The refused starts have opened and closed the lock file.
     assert!(run(&["store", "check", text(data.path())]).says("a broker is running"));
     first.stop().await.unwrap();
-    Embedded::start(&env, data.path(), "").await.unwrap().stop().await.unwrap();
+    Embedded::start(data.path(), "").await.unwrap().stop().await.unwrap();
 }
 
 /// Java takes a record lock that belongs to its process.

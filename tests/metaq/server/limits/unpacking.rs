@@ -133,7 +133,7 @@ async fn a_query_leaves_packed_what_passes_its_bound() {
     let cluster = cluster_with(1, 8).await;
     let admin = cluster.client().admin();
     let found = eventually(async || {
-        let found = admin.messages_by_key("Orders", "k", Millis(0), Millis(i64::MAX), 64).await.unwrap();
+        let found = admin.messages_by_key("Orders", "k", Millis(0).into(), Millis(i64::MAX).into(), 64).await.unwrap();
         (found.len() == 8).then_some(found)
     })
     .await;

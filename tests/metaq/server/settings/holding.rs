@@ -3,7 +3,6 @@
 use metaq::Embedded;
 use metaq::config::broker::{BrokerSettings, UpdateError};
 use metaq::config::keys::SetError;
-use metaq::env::real;
 use metaq::proto::remoting::{Command, request};
 use tempfile::TempDir;
 
@@ -107,14 +106,14 @@ fn a_temporary_broker_takes_a_change_of_any_flag() {
 async fn an_embedded_cluster_keeps_a_change_unless_its_program_sets_the_key() {
     let data = TempDir::new().unwrap();
     let settings = format!("{ANY_DISK_SPACE}traceOn=false");
-    let cluster = Embedded::start(&real::env(), data.path(), &settings).await.unwrap();
+    let cluster = Embedded::start(data.path(), &settings).await.unwrap();
     let tools = Tools::new(cluster.nameserver());
     tools.exits("cluster config set broker-a traceOn=true", 1, "set by the program");
     tools.done("cluster config set broker-a fileReservedTime=720");
     tools.done("cluster config set nameserver maxBrokers=77");
     cluster.stop().await.unwrap();
 
-    let cluster = Embedded::start(&real::env(), data.path(), &settings).await.unwrap();
+    let cluster = Embedded::start(data.path(), &settings).await.unwrap();
     let tools = Tools::new(cluster.nameserver());
     assert_eq!(value_at(&tools, "broker-a", "fileReservedTime"), "720");
     assert_eq!(value_at(&tools, "nameserver", "maxBrokers"), "77");

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::process::Command;
 
 use metaq::client::{Client, Durability, Message};
-use metaq::env::real;
 use metaq::proto::remoting::{self, request};
 use tempfile::TempDir;
 
@@ -21,7 +20,6 @@ fn sample(name: &str, id: u64, role: &str) -> String {
 
 /// Starts a NameServer and a broker for each sample, then sends to every master and reads everything back.
 async fn serves(samples: &[(&str, u64, &str)]) {
-    let env = real::env();
     let directory = TempDir::new().unwrap();
     let nameserver = Server::start_nameserver(&[]);
     let address = nameserver.nameserver();
@@ -33,7 +31,7 @@ async fn serves(samples: &[(&str, u64, &str)]) {
         let args = ["broker", "-c", &file, "-n", address, "--listen", &listen, "--data", text(&data)];
         brokers.push((Server::spawn(metaq(&args)), listen));
     }
-    let client = Client::new(&env, address).unwrap();
+    let client = Client::new(address).unwrap();
     let masters = samples.iter().filter(|(_, id, _)| *id == 0).count();
     let admin = client.admin();
     eventually(async || {

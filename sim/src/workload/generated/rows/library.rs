@@ -60,7 +60,7 @@ pub async fn produce(c: &mut Client) -> Taken {
     let intent = all.iter().fold(intent, |intent, topic| topics::may_create(intent, *topic));
     let (nameservers, options) = c.run.connection();
     let library =
-        client::Client::with_options(&world.env(c.node), &nameservers, options).expect("the addresses are fine");
+        client::Client::with_options(&nameservers, options.env(&world.env(c.node))).expect("the addresses are fine");
     let message = client::Message::new(topic.name, body_of(number, 20)).tag(tag_of(number)).key(key_of(number));
 
     let pending = c.begin(intent, None);
@@ -132,7 +132,7 @@ impl Run {
         let (node, _) = self.shared().subscribers[index].process;
         let (nameservers, options) = self.connection();
         let library =
-            client::Client::with_options(&world.env(node), &nameservers, options).expect("the addresses are fine");
+            client::Client::with_options(&nameservers, options.env(&world.env(node))).expect("the addresses are fine");
         let mut consumer = None;
         while !self.shared().is_over {
             match &consumer {
