@@ -72,8 +72,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     for _ in 0..2 * ORDERS - 1 {
         println!("billing  {}", billing.recv().await.ok_or("billing ended")?);
     }
-    ship.stop(Duration::from_secs(5)).await;
-    bill.stop(Duration::from_secs(5)).await;
+    ship.stop(Duration::from_secs(5)).await?;
+    bill.stop(Duration::from_secs(5)).await?;
 
     let dead = client.admin().queues("%DLQ%example-billing").await?;
     let mut reader = client.reader().assign(dead).start().await?;
@@ -83,7 +83,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     for message in reader.poll(Duration::from_secs(5)).await? {
         println!("dead     {:?}: {}", message.keys().next(), String::from_utf8_lossy(&message.body));
     }
-    reader.close().await;
+    reader.close().await?;
     client.close().await;
     Ok(())
 }

@@ -45,6 +45,8 @@ struct Link {
     /// The value of `last_response_at` at the last call of [`Connections::take_activity`].
     reported_response_at: AtomicU64,
     has_failed: AtomicBool,
+    /// The kind of the last connection attempt's failure, for the callers that make no attempt of their own.
+    connect_failure: Mutex<Option<ConnectionFailure>>,
     abandoned: Changes,
 }
 
@@ -189,6 +191,7 @@ impl Connections {
             last_response_at: AtomicU64::new(0),
             reported_response_at: AtomicU64::new(0),
             has_failed: AtomicBool::new(false),
+            connect_failure: Mutex::default(),
             abandoned: Changes::default(),
         });
         links.insert(address.to_owned(), Arc::clone(&link));
@@ -216,7 +219,7 @@ impl Connections {
         let unreachable = |reason: &str| Error::Unreachable {
             address: link.address.clone(),
             reason: reason.to_owned(),
-            failure: None,
+            failure: *link.connect_failure.lock(),
         };
         let late = || unreachable(&format!("no connection within {} ms", limit.as_millis()));
         let asked_at = clock.monotonic();
@@ -237,6 +240,7 @@ impl Connections {
         match connect(&self.env, &link.address, Arc::clone(&self.service), deadline.left(clock)).await {
             Ok(handle) => {
                 backoff.on_success();
+                *link.connect_failure.lock() = None;
                 *link.handle.lock() = Some(handle.clone());
                 tracing::debug!(address = link.address, "connected");
                 if let Some(client) = self.client.upgrade() {
@@ -247,6 +251,7 @@ impl Connections {
             Err(error) => {
                 backoff.on_failure(clock.monotonic());
                 let failure = ConnectionFailure::of(&error);
+                *link.connect_failure.lock() = failure;
                 Err(Error::Unreachable { address: link.address.clone(), reason: error.to_string(), failure })
             }
         }
@@ -319,6 +324,7 @@ mod tests {
             last_response_at: AtomicU64::new(0),
             reported_response_at: AtomicU64::new(0),
             has_failed: AtomicBool::new(false),
+            connect_failure: Mutex::default(),
             abandoned: Changes::default(),
         };
         let mut waiting: Vec<_> = (0..IN_FLIGHT_MAX).map(|_| InFlight::enter(&link).unwrap()).collect();

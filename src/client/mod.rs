@@ -23,7 +23,7 @@
 //! let messages = consumer.poll(Duration::from_secs(5)).await?;
 //! assert_eq!(messages[0].body, "a book");
 //!
-//! consumer.close().await;
+//! consumer.close().await?;
 //! client.close().await;
 //! cluster.stop().await?;
 //! # Ok(())
@@ -38,14 +38,16 @@
 //! | receive and acknowledge single messages, with any number of consumers | [`Client::simple_consumer`], [`SimpleConsumer`] |
 //! | poll, with or without a consumer group | [`Client::pull_consumer`], [`Client::reader`], [`PullConsumer`] |
 //! | pull each queue on your own schedule | [`PullConsumerBuilder::scheduled`], [`ScheduledConsumer`] |
+//! | answer a readiness probe | `status` of each consumer, [`ConsumerStatus`] |
 //! | connect with TLS and credentials | [`Client::with_options`], [`ClientOptions`] |
 //! | manage topics, groups and offsets | [`Client::admin`], [`Admin`] |
 //! | record a history for `metaq audit` | [`Client::record`], [`Recorder`] |
 //!
 //! A queue ([`MessageQueue`]) corresponds to a Kafka partition. NameServers map topics to brokers and queues.
 //!
-//! The library logs failures that it retries as `tracing` events at debug level. Its spans are `send` for each send,
-//! `queue` for a consumer's work on one queue, `rebalance`, and `request` for each request to a server.
+//! The library logs failures that it retries as `tracing` events at debug level, and a consumer's lasting failure as a
+//! warning. Its spans are `send` for each send, `queue` for a consumer's work on one queue, `rebalance`, and `request`
+//! for each request to a server.
 
 mod admin;
 mod compression;
@@ -54,6 +56,7 @@ mod consumer;
 mod error;
 #[cfg(all(feature = "servers", feature = "internals"))]
 #[doc(hidden)]
+#[allow(missing_debug_implementations)]
 pub mod grpc;
 #[cfg(all(feature = "servers", not(feature = "internals")))]
 pub(crate) mod grpc;
@@ -73,6 +76,7 @@ mod scope;
 mod server_requests;
 pub(crate) mod silence;
 mod simple;
+mod status;
 mod timing;
 mod trace;
 mod unpacking;
@@ -92,8 +96,8 @@ pub(crate) use admin::{Controllers, IN_FLIGHT, KnownGroups, RunningInfo, Wanted}
 pub use bytes::Bytes;
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
-    Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,
-    PushConsumerBuilder, ScheduledConsumer,
+    Action, CommitError, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder,
+    PushConsumer, PushConsumerBuilder, ScheduledConsumer,
 };
 pub use error::{ConnectionFailure, Error};
 pub use instance::Client;
@@ -107,6 +111,7 @@ pub use recorder::Recorder;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
 pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};
+pub use status::ConsumerStatus;
 #[cfg(feature = "operations")]
 pub(crate) use {
     admin::Gaps, admin::REPLACEMENTS, admin::Search, admin::UNFINISHED_COMMANDS, consumer::Scanner,

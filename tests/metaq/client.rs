@@ -19,5 +19,7 @@ mod scripted;
 mod seeking;
 mod spans;
 mod stale_routes;
+mod status;
+mod stopping;
 mod support;
 mod transacting;

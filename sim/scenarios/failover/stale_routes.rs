@@ -153,7 +153,7 @@ async fn library(world: World, plan: Arc<Plan>) -> Verdict {
     receives(&world, &mut consumer, message).await?;
     sometimes!("the client library left a silent master");
     world.resume(silent);
-    consumer.close().await;
+    let _ = consumer.close().await;
     client.close().await;
     stage.heal(&workload).await?;
     stage.judge(&workload).await

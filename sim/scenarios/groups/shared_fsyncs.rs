@@ -211,7 +211,7 @@ impl Bench {
         let builder = client.push_consumer(group).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First).pull_batch(32);
         let consumer = builder.concurrently_in_batches(32, |_| ready(Action::DeadLetter)).await.map_err(failed)?;
         self.copies(&dlq_topic(group), world.sleep(5 * SECOND).map(Ok)).await?;
-        consumer.stop(SECOND).await;
+        let _ = consumer.stop(SECOND).await;
         client.close().await;
         Ok(())
     }

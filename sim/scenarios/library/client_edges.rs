@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join;
-use metaq::client::{ConsumeFrom, Message, OrderlyAction};
+use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, OrderlyAction, PushConsumer};
 use metaq::config::broker::FlushDiskType;
 use parking_lot::Mutex;
 
@@ -24,7 +24,7 @@ use crate::plan::Plan;
 use crate::scenarios::Scenario;
 use crate::stage::run_faults_and_heal;
 use crate::well_known::{GROUP, TOPIC};
-use crate::world::{Verdict, World};
+use crate::world::{NodeId, Verdict, World};
 
 /// A lock that is lost.
 pub const LOCK_LOST: Scenario = Scenario {
@@ -76,6 +76,9 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
                     if first {
                         // Longer than the lock is held by its thief, had it not been dropped.
                         world.sleep(Duration::from_secs(100)).await;
+                    } else if message.offset == 2 {
+                        // The broker is paused meanwhile, so no periodic commit covers this message.
+                        world.sleep(Duration::from_millis(500)).await;
                     }
                     finished.fetch_add(1, Ordering::SeqCst);
                     OrderlyAction::Done
@@ -110,13 +113,37 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
     if seen() != [(0, 0), (0, 0), (1, 0)] {
         return Err(Violation::new("a dropped call comes again, and not as a failure", format!("{:?}", seen())));
     }
-    world
-        .spawn(node, async move { consumer.stop(Duration::from_secs(1)).await })
-        .await
-        .map_err(|_| Violation::new("clients live", "the member was killed"))?;
-    let committed = client.admin().committed(GROUP, &queue).await;
-    if committed != Ok(Some(2)) {
-        return Err(Violation::new("a stop commits", format!("{committed:?}")));
+    let producer = client.producer("late").start().expect("the only one");
+    producer.send_to(Message::new(TOPIC, "c"), &queue).await.expect("the broker is up");
+    while seen().len() < 4 {
+        world.sleep(Duration::from_millis(10)).await;
+    }
+    stop_at_paused_broker(&cluster, (node, client, consumer), &queue, plan.chance(500)).await
+}
+
+/// Stops a member whose last call still runs, while the broker is paused. If the broker `returns` within the grace, the
+/// stop has to commit offset 3. Otherwise it has to report that offset.
+async fn stop_at_paused_broker(
+    cluster: &Cluster,
+    (node, client, consumer): (NodeId, Client, PushConsumer),
+    queue: &MessageQueue,
+    returns: bool,
+) -> Verdict {
+    let world = &cluster.world;
+    world.pause(cluster.brokers[0]);
+    let grace = Duration::from_secs(if returns { 15 } else { 1 });
+    let stopping = world.spawn(node, async move { consumer.stop(grace).await });
+    world.sleep(Duration::from_secs(if returns { 5 } else { 15 })).await;
+    world.resume(cluster.brokers[0]);
+    let stopped = stopping.await.map_err(|_| Violation::new("clients live", "the member was killed"))?;
+    let committed = client.admin().committed(GROUP, queue).await;
+    let is_right = match &stopped {
+        Ok(()) => returns && committed == Ok(Some(3)),
+        Err(error) => !returns && error.offsets.get(queue) == Some(&3),
+    };
+    if !is_right {
+        let finding = format!("with a grace of {grace:?}, it gave {stopped:?}, and the broker has {committed:?}");
+        return Err(Violation::new("a stop commits", finding));
     }
     Ok(())
 }

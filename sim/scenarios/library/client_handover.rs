@@ -2,13 +2,14 @@
 //! a crash may make the group consume a message again.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::join;
-use metaq::client::{Action, Allocation, Client, ConsumeFrom, Error, MessageQueue, NextPull, OrderlyAction, Received};
+use metaq::client::{Action, Allocation, Client, ConsumeFrom, MessageQueue, NextPull, OrderlyAction, Received};
 
 use crate::checkers::{Violation, everything_consumed};
 use crate::cluster::Cluster;
@@ -289,7 +290,7 @@ async fn consume(
     client: &Client,
     (mode, allocation): (Mode, Allocation),
     mut asked_to_stop: oneshot::Receiver<()>,
-) -> Result<(), Error> {
+) -> Result<(), Box<dyn Error + Send + Sync>> {
     let push = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
     let pull = client.pull_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
     let push = push.allocation(allocation.clone());
@@ -303,11 +304,11 @@ async fn consume(
     match mode {
         Mode::Concurrent => {
             let consumer = push.concurrently(move |message| work(&[message]).map(|()| Action::Done)).await?;
-            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await;
+            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await?;
         }
         Mode::Orderly => {
             let consumer = push.orderly(move |message| work(&[message]).map(|()| OrderlyAction::Done)).await?;
-            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await;
+            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await?;
         }
         Mode::Scheduled => {
             let task = move |_, messages: Vec<_>| {
@@ -315,7 +316,7 @@ async fn consume(
                 work(&messages).map(move |()| NextPull::After(pause))
             };
             let consumer = pull.scheduled(task).await?;
-            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await;
+            asked_to_stop.then(|_| consumer.stop(PROMPTLY)).await?;
         }
         Mode::Polling => {
             let mut consumer = pull.start().await?;
@@ -326,7 +327,7 @@ async fn consume(
                     .iter()
                     .for_each(|message| consumed(world, node, message));
             }
-            consumer.close().await;
+            consumer.close().await?;
         }
     }
     Ok(())

@@ -55,7 +55,6 @@ enum Fate {
     /// It names its own delay.
     FailsOnce,
     Hopeless,
-    /// An orderly listener has no time limit and consumes it.
     HangsOnce,
 }
 
@@ -71,12 +70,13 @@ type Calls = Arc<Mutex<BTreeMap<(&'static str, u64), Vec<Call>>>>;
 fn schedule(fate: Fate, group: &str, retries: usize) -> (Vec<Duration>, bool) {
     let level = |level: usize| Duration::from_secs(LEVELS_S[level.min(LEVELS_S.len()) - 1]);
     let mut pauses = match (fate, group == ORDERLY) {
-        (Fate::Done, _) | (Fate::HangsOnce, true) => return (Vec::new(), false),
+        (Fate::Done, _) => return (Vec::new(), false),
         (Fate::Hopeless, _) => return (Vec::new(), true),
         (Fate::FailsAlways, true) => vec![SUSPEND; retries + 1],
         (Fate::FailsAlways, false) => (3..).take(retries + 1).map(level).collect(),
         (Fate::FailsOnce, true) => vec![SUSPEND_ONCE],
         (Fate::FailsOnce, false) => vec![level(2)],
+        (Fate::HangsOnce, true) => vec![CONSUME_TIMEOUT + SUSPEND],
         (Fate::HangsOnce, false) => vec![CONSUME_TIMEOUT + level(3)],
     };
     let is_dead = pauses.len() > retries;
@@ -185,7 +185,7 @@ async fn consume(
         .await?;
     let builder = |group| {
         let builder = client.push_consumer(group).subscribe(TOPIC, "a").consume_from(ConsumeFrom::First);
-        builder.max_reconsume_times(retries as i32).consume_timeout(CONSUME_TIMEOUT).suspend(SUSPEND)
+        builder.max_reconsume_times(retries as i32).consume_timeout(CONSUME_TIMEOUT)
     };
     // Records the call, and returns the message's fate and whether this is its first call.
     let note = move |group, message: &Received| {
@@ -213,14 +213,21 @@ async fn consume(
         }
     };
     let orderly = move |message: Arc<Received>| {
-        std::future::ready(match note_too(ORDERLY, &message) {
-            (Fate::FailsAlways, _) => OrderlyAction::Suspend,
-            (Fate::FailsOnce, true) => OrderlyAction::SuspendFor(SUSPEND_ONCE),
-            (Fate::Hopeless, _) => OrderlyAction::DeadLetter,
-            _ => OrderlyAction::Done,
-        })
+        let called = note_too(ORDERLY, &message);
+        async move {
+            match called {
+                (Fate::FailsAlways, _) => OrderlyAction::Suspend,
+                (Fate::FailsOnce, true) => OrderlyAction::SuspendFor(SUSPEND_ONCE),
+                (Fate::Hopeless, _) => OrderlyAction::DeadLetter,
+                (Fate::HangsOnce, true) => pending().await,
+                _ => OrderlyAction::Done,
+            }
+        }
     };
-    let _running = (builder(CONCURRENT).concurrently(concurrent).await?, builder(ORDERLY).orderly(orderly).await?);
+    let _running = (
+        builder(CONCURRENT).concurrently(concurrent).await?,
+        builder(ORDERLY).suspend(SUSPEND).orderly(orderly).await?,
+    );
     pending().await
 }
 

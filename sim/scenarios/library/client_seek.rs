@@ -175,7 +175,7 @@ impl Seeking {
         let at = self.plan.below(self.members.len() as u64) as usize;
         let Member { node, client, consumer } = self.members.remove(at);
         let left = self.world.spawn(node, async move {
-            consumer.stop(Duration::from_secs(5)).await;
+            let _ = consumer.stop(Duration::from_secs(5)).await;
             client.close().await;
         });
         let _ = left.await;

@@ -155,7 +155,8 @@ impl Work<'_> {
         };
         let total = self.stored(&client).await?;
         let measured = self.counted(&consumed, self.until(&consumed, total)).await;
-        consumer.stop(Duration::from_secs(1)).await;
+        // The measurement does not depend on the last commit.
+        let _ = consumer.stop(Duration::from_secs(1)).await;
         client.close().await;
         measured
     }
@@ -175,7 +176,8 @@ impl Work<'_> {
             Ok(())
         };
         let measured = self.counted(&consumed, polls).await;
-        consumer.close().await;
+        // The measurement does not depend on the last commit.
+        let _ = consumer.close().await;
         client.close().await;
         measured
     }

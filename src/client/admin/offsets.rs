@@ -29,7 +29,7 @@ use crate::proto::remoting::{Command, own_request, request};
 /// # let billing = client.pull_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
 /// # let mut billing = billing.start().await?;
 /// # billing.poll(Duration::from_secs(5)).await?;
-/// # billing.close().await;
+/// # billing.close().await?;
 /// let admin = client.admin();
 /// assert_eq!(admin.lag("billing", Some("Orders")).await?.total(), 0);
 /// admin.reset("billing", "Orders", ResetTo::Begin).await?;

@@ -9,15 +9,21 @@ use tracing::Instrument;
 use super::core::{Core, Handler};
 use super::owned::OwnedQueue;
 use super::rebalance::State;
+use super::stop::CommitError;
 use super::{orderly, pull, scheduled};
 use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::rules::start::{Start, start};
-use crate::env::{Canary, spawn};
+use crate::client::status::is_permanent;
+use crate::client::timing::Deadline;
+use crate::env::{Canary, Retry, spawn};
 use crate::proto::message::names::is_retry_topic;
+use crate::proto::remoting::response;
 
 /// How long a release waits for a running listener call. After that, a later rebalance completes the release.
 const LISTENER_LIMIT: Duration = Duration::from_millis(500);
+/// The pause before a stopping consumer repeats a failed commit.
+const COMMIT_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
 /// A revoked queue whose release is not complete. `offset`, if set, is committed instead of the consumed offset.
 pub(super) struct Leaving {
@@ -59,13 +65,16 @@ impl State {
                     owned.set_paused(paused);
                     self.begin(owned);
                 }
-                Err(error) => tracing::debug!(?queue, %error, "the start offset of a queue is not known yet"),
+                Err(error) => {
+                    tracing::debug!(?queue, %error, "the start offset of a queue is not known yet");
+                    self.failures.push(error);
+                }
             }
         }
         acquired == assigned
     }
 
-    async fn locked(&self, queues: &[MessageQueue]) -> Vec<(MessageQueue, Option<Duration>)> {
+    async fn locked(&mut self, queues: &[MessageQueue]) -> Vec<(MessageQueue, Option<Duration>)> {
         let mut locked = Vec::new();
         for (asked, answer) in self.core.lock(queues).await {
             match answer {
@@ -73,7 +82,10 @@ impl State {
                     let both = asked.intersection(&granted.queues);
                     locked.extend(both.map(|queue| (queue.clone(), Some(granted.until))));
                 }
-                Err(error) => tracing::debug!(%error, "queues could not be locked"),
+                Err(error) => {
+                    tracing::debug!(%error, "queues could not be locked");
+                    self.failures.push(error);
+                }
             }
         }
         locked
@@ -101,6 +113,12 @@ impl State {
     /// consumed one. If an orderly or scheduled call runs beyond [`LISTENER_LIMIT`], its queue waits in
     /// `Core::leaving`.
     pub async fn release(&mut self, queues: Vec<(Arc<OwnedQueue>, Option<i64>)>) {
+        let leaving = self.revoke(queues);
+        let uncommitted = self.finish_release(leaving, LISTENER_LIMIT, Duration::ZERO).await;
+        self.core.warn_of(uncommitted.as_ref());
+    }
+
+    fn revoke(&self, queues: Vec<(Arc<OwnedQueue>, Option<i64>)>) -> Vec<Leaving> {
         let mut leaving = Vec::new();
         for (owned, offset) in queues {
             if owned.revoke() {
@@ -111,31 +129,39 @@ impl State {
                 leaving.push(Leaving { owned, offset });
             }
         }
-        self.finish_release(leaving, LISTENER_LIMIT).await;
+        leaving
     }
 
     /// Completes the releases that waited for a listener call. Returns false if some calls still run.
     pub async fn finish_leaving(&mut self) -> bool {
         let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
-        self.finish_release(leaving, Duration::ZERO).await;
+        let uncommitted = self.finish_release(leaving, Duration::ZERO, Duration::ZERO).await;
+        self.core.warn_of(uncommitted.as_ref());
         self.core.leaving().is_empty()
     }
 
-    async fn finish_release(&mut self, leaving: Vec<Leaving>, limit: Duration) {
+    /// Waits up to `limit` for each queue's listener call, then commits and unlocks. A failed commit is repeated for
+    /// `patience`. Returns the offsets that were not committed.
+    async fn finish_release(
+        &mut self,
+        leaving: Vec<Leaving>,
+        limit: Duration,
+        patience: Duration,
+    ) -> Option<CommitError> {
         let core = &self.core;
         let released = leaving.into_iter().map(|leaving| async move {
             let idle = match limit {
                 Duration::ZERO => leaving.owned.busy.try_lock().is_ok(),
                 limit => core.client.env.clock.timeout(limit, leaving.owned.busy.lock()).await.is_some(),
             };
-            if idle {
-                core.commit_on_release(&leaving).await;
-            }
-            (leaving, idle)
+            let uncommitted = if idle { core.commit_on_release(&leaving, patience).await } else { None };
+            (leaving, idle, uncommitted)
         });
         let released = join_all(released.collect::<Vec<_>>()).await;
         let mut unlocked = Vec::new();
-        for (leaving, idle) in released {
+        let mut failed = Vec::new();
+        for (leaving, idle, uncommitted) in released {
+            failed.extend(uncommitted);
             if !idle {
                 self.core.leaving().insert(leaving.owned.queue.clone(), leaving);
             } else if self.core.may_act(&leaving.owned) && self.core.needs_locks() {
@@ -145,14 +171,18 @@ impl State {
         if !unlocked.is_empty() {
             self.core.unlock(&unlocked).await;
         }
+        failed.into_iter().reduce(CommitError::and)
     }
 
     /// Shuts the consumer down. Waits up to `grace` for running listener calls and cancels the rest. Then commits
-    /// offsets, unlocks the queues and leaves the group, so that other members can take over at once.
-    pub async fn stop(&mut self, grace: Duration) {
+    /// offsets, unlocks the queues and leaves the group, so that other members can take over at once. A failed commit is
+    /// repeated for the rest of `grace`.
+    pub async fn stop(&mut self, grace: Duration) -> Result<(), CommitError> {
         let core = Arc::clone(&self.core);
+        let clock = &*core.client.env.clock;
+        let deadline = Deadline::after(clock, grace);
         core.listener_calls.stop();
-        if core.client.env.clock.timeout(grace, core.listener_calls.idle()).await.is_none() {
+        if clock.timeout(grace, core.listener_calls.idle()).await.is_none() {
             tracing::warn!(
                 group = core.group,
                 "cancelled listeners that were still running; their messages will be redelivered"
@@ -160,17 +190,25 @@ impl State {
             // The broker frees the locks of a member that leaves, so no call may continue.
             core.listener_calls.end_calls();
         }
-        let owned: Vec<_> = core.owned().values().cloned().collect();
-        self.release(owned.into_iter().map(|owned| (owned, None)).collect()).await;
-        let leaving = std::mem::take(&mut *self.core.leaving()).into_values().collect();
-        self.finish_release(leaving, LISTENER_LIMIT).await;
+        let owned = core.owned().values().map(|owned| (Arc::clone(owned), None)).collect();
+        let mut leaving = self.revoke(owned);
+        leaving.extend(std::mem::take(&mut *core.leaving()).into_values());
+        let mut failed = Vec::from_iter(self.finish_release(leaving, 2 * LISTENER_LIMIT, deadline.left(clock)).await);
         core.listener_calls.end_calls();
-        if let Err(error) = core.offsets.save().await {
-            tracing::error!(%error, "cannot save offsets");
+        let blocked = std::mem::take(&mut *core.leaving());
+        for leaving in blocked.values() {
+            let cause = Error::Invalid("a listener call blocks its thread, and cannot be cancelled".into());
+            failed.extend(core.uncommitted(leaving, cause).await);
         }
+        if let Err(cause) = core.offsets.save().await {
+            failed.push(CommitError { offsets: core.offsets.local(), cause });
+        }
+        let uncommitted = failed.into_iter().reduce(CommitError::and);
+        core.warn_of(uncommitted.as_ref());
         if let Some(membership) = core.membership.get() {
             core.client.leave_consumers(&core.group, *membership).await;
         }
+        uncommitted.map_or(Ok(()), Err)
     }
 }
 
@@ -181,15 +219,40 @@ impl Core {
         !self.needs_locks() || owned.is_locked(self.now())
     }
 
-    async fn commit_on_release(&self, leaving: &Leaving) {
-        if self.may_act(&leaving.owned)
-            && self.auto_commits()
-            && !self.client.env.canary(Canary::ClientPartsWithoutCommit)
-        {
-            let to = if self.client.env.canary(Canary::ClientSeeksAlone) { None } else { leaving.offset };
-            if let Err(error) = self.commit_last(&leaving.owned, to).await {
-                tracing::debug!(queue = ?leaving.owned.queue, %error, "the final offset was not committed");
+    /// Commits a revoked queue's final offset, and repeats a failed commit for `patience`. Returns what is left.
+    async fn commit_on_release(&self, leaving: &Leaving, patience: Duration) -> Option<CommitError> {
+        if !self.auto_commits() || self.client.env.canary(Canary::ClientPartsWithoutCommit) {
+            return None;
+        }
+        let to = if self.client.env.canary(Canary::ClientSeeksAlone) { None } else { leaving.offset };
+        let mut retry = Retry::every(&self.client.env.clock, COMMIT_AGAIN_AFTER).within(patience);
+        loop {
+            let cause = if self.may_act(&leaving.owned) {
+                self.commit_last(&leaving.owned, to).await.err()?
+            } else {
+                Error::Invalid("the queue's lock was lost".into())
+            };
+            let may_pass =
+                cause.retryable() && !is_permanent(&cause) && cause.code() != Some(response::TOPIC_NOT_EXIST);
+            let uncommitted = self.uncommitted(leaving, cause).await?;
+            if !may_pass || retry.is_over() {
+                return Some(uncommitted);
             }
+            self.client.refresh_soon(&leaving.owned.queue.topic);
+            retry.pause().await;
+        }
+    }
+
+    /// The error for a queue whose final commit failed because of `cause`. `None` if nothing was left to commit.
+    async fn uncommitted(&self, Leaving { owned, offset }: &Leaving, cause: Error) -> Option<CommitError> {
+        let offset = offset.unwrap_or_else(|| owned.process().progress());
+        let is_left = self.auto_commits() && *owned.committed.lock().await != Some(offset);
+        is_left.then(|| CommitError { offsets: [(owned.queue.clone(), offset)].into(), cause })
+    }
+
+    fn warn_of(&self, uncommitted: Option<&CommitError>) {
+        if let Some(error) = uncommitted {
+            tracing::warn!(group = self.group, "{error}");
         }
     }
 

@@ -24,6 +24,8 @@ use crate::env::{Canary, spawn};
 
 /// The pause before a local retry of a message whose listener call and send-back both failed.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(5);
+/// The default limit of a listener call.
+const CONSUME_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// The delay level of a message whose listener took too long: 10 s.
 const LEVEL_AFTER_TIMEOUT: i32 = 3;
 /// A worker yields to other tasks after this many calls, or after a call longer than [`LONG_CALL`].
@@ -151,7 +153,7 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     let traced = core.client.trace_consuming(&core.group, batch);
     // A call that times out is cancelled at its next await, so it cannot overlap with its retry. The timeout excludes
     // the time in the pending queue.
-    let call = clock.timeout(core.settings.consume_timeout, listener(batch.to_vec()));
+    let call = clock.timeout(core.settings.consume_timeout.unwrap_or(CONSUME_TIMEOUT), listener(batch.to_vec()));
     let verdict = core.listener_calls.unless_ended(call).await?;
     let took = core.now().saturating_sub(began);
     if let Some(traced) = traced {

@@ -11,6 +11,7 @@ use tokio::sync::Notify;
 
 use super::acquire::Leaving;
 use super::concurrent::PendingBatches;
+use super::health::LastFailure;
 use super::info::Counters;
 use super::listener::Listener;
 use super::listener_calls::ListenerCalls;
@@ -29,6 +30,7 @@ use crate::client::rules::memberships::Membership;
 use crate::client::rules::process_queue::Limits;
 use crate::client::rules::ranges::in_range;
 use crate::client::rules::start::ConsumeFrom;
+use crate::client::status::Outage;
 use crate::env::{Canary, Millis, debug_invariant, spawn};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
@@ -48,7 +50,8 @@ pub(super) struct Settings {
     pub consume_batch: usize,
     /// The most listener calls that run at once.
     pub concurrency: usize,
-    pub consume_timeout: Duration,
+    /// The longest listener call. `None` means 15 min, or no limit for an orderly consumer.
+    pub consume_timeout: Option<Duration>,
     /// Retries before dead-lettering. `None` means 16, or no limit for an orderly consumer.
     pub max_reconsume_times: Option<i32>,
     pub suspend: Duration,
@@ -67,7 +70,7 @@ impl Default for Settings {
             hold: Duration::from_secs(15),
             consume_batch: 1,
             concurrency: 20,
-            consume_timeout: Duration::from_secs(15 * 60),
+            consume_timeout: None,
             max_reconsume_times: None,
             suspend: Duration::from_secs(1),
             auto_commit: true,
@@ -80,7 +83,8 @@ impl Settings {
     pub fn check(&self) -> Result<(), Error> {
         let millisecond = Duration::from_millis(1);
         in_range("concurrency", self.concurrency, 1..=10_000)?;
-        in_range("consume_timeout", self.consume_timeout, millisecond..=Duration::from_secs(24 * 60 * 60))?;
+        let consume_timeout = self.consume_timeout.unwrap_or(millisecond);
+        in_range("consume_timeout", consume_timeout, millisecond..=Duration::from_secs(24 * 60 * 60))?;
         in_range("max_reconsume_times", self.max_reconsume_times.unwrap_or(0), 0..=i32::MAX)?;
         in_range("suspend", self.suspend, SUSPEND_MIN..=SUSPEND_MAX)?;
         in_range("flow_control: messages", self.limits.count, 1..=1_000_000)?;
@@ -134,8 +138,8 @@ pub(super) struct Core {
     pub membership: OnceLock<Membership>,
     /// Whether the application has paused pulling for all queues.
     pub paused: AtomicBool,
-    /// The latest permanent refusal of a pull, for [`super::PullConsumer::take_refusal`].
-    pub refusal: parking_lot::Mutex<Option<Error>>,
+    pub rebalance_failure: LastFailure,
+    pub outage: Mutex<Outage>,
     /// Whether a `Rebalance` message is already in the actor's mailbox.
     pub rebalance_pending: AtomicBool,
     pub counters: Counters,
@@ -264,13 +268,17 @@ impl Core {
             );
             progress
         });
-        if owned.commit_in_doubt.swap(false, Ordering::AcqRel) {
-            *committed = None;
-        }
-        if *committed == Some(offset) {
+        let is_in_doubt = owned.commit_in_doubt.swap(false, Ordering::AcqRel);
+        if *committed == Some(offset) && !is_in_doubt {
             return Ok(());
         }
-        self.write_offset(&owned.queue, offset).await?;
+        let written = self.write_offset(&owned.queue, offset).await;
+        self.note(&owned.commit_failure, written.as_ref().err());
+        if written.is_err() {
+            // The broker may have this offset or the one before, so the next commit is sent in any case.
+            owned.commit_in_doubt.store(true, Ordering::Release);
+            return written;
+        }
         *committed = Some(offset);
         Ok(())
     }

@@ -82,6 +82,14 @@ impl Offsets {
         }
     }
 
+    /// The offsets that [`Offsets::save`] writes.
+    pub fn local(&self) -> BTreeMap<MessageQueue, i64> {
+        match self {
+            Offsets::Local(local) => local.table().clone(),
+            Offsets::Brokers | Offsets::Nowhere => BTreeMap::new(),
+        }
+    }
+
     /// Writes local offsets to their file, atomically.
     pub async fn save(&self) -> Result<(), Error> {
         let Offsets::Local(local) = self else { return Ok(()) };

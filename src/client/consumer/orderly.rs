@@ -79,7 +79,8 @@ async fn consume_next_batch(core: &Core, owned: &OwnedQueue) -> NextStep {
     }
     let Some(first) = batch.first() else { return NextStep::Next };
     let traced = core.client.trace_consuming(&core.group, &batch);
-    let verdict = match while_locked(core, owned, core.listener_calls.unless_ended(listener(batch.clone()))).await {
+    let call = within_timeout(core, listener(batch.clone()));
+    let verdict = match while_locked(core, owned, core.listener_calls.unless_ended(call)).await {
         Some(Some(verdict)) => verdict,
         Some(None) => return NextStep::End,
         None => return NextStep::Lost,
@@ -87,13 +88,22 @@ async fn consume_next_batch(core: &Core, owned: &OwnedQueue) -> NextStep {
     let now = core.now();
     let took = now.saturating_sub(began);
     if let Some(traced) = traced {
-        core.client.trace_consumed(traced, ConsumeCode::of(Some(verdict)), took);
+        core.client.trace_consumed(traced, ConsumeCode::of(verdict), took);
     }
+    let verdict = verdict.unwrap_or(Verdict::Suspend(None));
     core.counters.consumed(&first.topic, verdict == Verdict::Done, batch.len(), took);
     if core.needs_locks() && !owned.is_locked(now) {
         return NextStep::Lost;
     }
     settle(core, owned, &batch, verdict).await
+}
+
+/// Runs a listener call. Cancels it and returns `None` if it exceeds the consumer's `consume_timeout`.
+async fn within_timeout(core: &Core, call: impl Future<Output = Verdict>) -> Option<Verdict> {
+    match core.settings.consume_timeout {
+        Some(limit) => core.client.env.clock.timeout(limit, call).await,
+        None => Some(call.await),
+    }
 }
 
 /// Runs `call`. Cancels it and returns `None` if the queue's lock expires first.

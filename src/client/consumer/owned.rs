@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, SemaphorePermit};
 
+use super::health::LastFailure;
 use crate::client::MessageQueue;
 use crate::client::message::Received;
 use crate::client::rules::process_queue::ProcessQueue;
@@ -34,6 +35,8 @@ pub(super) struct OwnedQueue {
     /// Set when a failed pull suggests that the broker crashed and may have lost `committed`. The next commit is then
     /// sent even if the offset is unchanged.
     pub commit_in_doubt: AtomicBool,
+    pub pull_failure: LastFailure,
+    pub commit_failure: LastFailure,
     /// The end of the lease on the broker's queue lock, by this client's monotonic clock.
     locked_until: Mutex<Option<Duration>>,
 }
@@ -52,6 +55,8 @@ impl OwnedQueue {
             busy: tokio::sync::Mutex::default(),
             committed: tokio::sync::Mutex::new(committed),
             commit_in_doubt: AtomicBool::new(false),
+            pull_failure: LastFailure::default(),
+            commit_failure: LastFailure::default(),
             locked_until: Mutex::new(locked_until),
         }
     }

@@ -15,18 +15,23 @@ use super::owned::OwnedQueue;
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
 use super::setup::Setup;
-use super::stop::StopOnDrop;
+use super::stop::{CommitError, StopOnDrop};
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;
 use crate::client::rules::ranges::in_range;
+use crate::client::status::ConsumerStatus;
 use crate::client::timing::Deadline;
 use crate::client::unpacking::unpack_batch;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
 
-/// How long a stream waits between checks whether its consumer still lives.
-const STREAM_POLL: Duration = Duration::from_secs(30);
+/// How often a stream looks at its consumer's status.
+const STREAM_POLL: Duration = Duration::from_secs(1);
+/// The pause before a stream yields an error again.
+const ERROR_INTERVAL: Duration = Duration::from_secs(10);
+/// How long [`PullConsumer::close`] repeats a failed commit.
+const CLOSE_LIMIT: Duration = Duration::from_secs(5);
 
 /// A consumer that the application polls, like Kafka's. Created by
 /// [`Client::pull_consumer`](super::super::Client::pull_consumer) or [`Client::reader`](super::super::Client::reader).
@@ -50,7 +55,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 ///     assert_eq!(message.body, "a book");
 ///     println!("{}/{} {}", message.queue.queue_id, message.offset, message.message_id());
 /// }
-/// consumer.close().await;
+/// consumer.close().await?;
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -146,6 +151,7 @@ impl PullConsumerBuilder {
     /// How a rebalance assigns queues to members. The default is contiguous ranges of even size. All members must use
     /// the same.
     pub fn allocation(mut self, allocation: Allocation) -> Self {
+        self.setup.given.insert("allocation");
         self.setup.settings.allocation = allocation;
         self
     }
@@ -153,7 +159,10 @@ impl PullConsumerBuilder {
     /// Whether offsets are committed every 5 s and on close. Default `true`; otherwise only [`PullConsumer::commit`]
     /// commits.
     pub fn auto_commit(mut self, commits: bool) -> Self {
-        self.setup.settings.auto_commit = commits && self.setup.group.is_some();
+        if commits {
+            self.setup.given.insert("auto_commit");
+        }
+        self.setup.settings.auto_commit = commits;
         self
     }
 
@@ -169,6 +178,7 @@ impl PullConsumerBuilder {
     /// - `messages`: default 1000; 1 to 1,000,000.
     /// - `bytes`: default 100 MiB; 1 KiB to 4 GiB.
     pub fn flow_control(mut self, messages: usize, bytes: usize) -> Self {
+        self.setup.given.insert("flow_control");
         let limits = &mut self.setup.settings.limits;
         limits.count = messages;
         limits.bytes = bytes;
@@ -182,8 +192,7 @@ impl PullConsumerBuilder {
     /// Starts the consumer, which prefetches messages ahead of polls.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an invalid setup, such as an option out of range; [`Error::Refused`] if a broker rejects
-    /// the SQL92 expression, or the credentials or rights of a group member. Missing topics and brokers are not errors: the consumer waits for them.
+    /// As [`PushConsumerBuilder::concurrently`](super::PushConsumerBuilder::concurrently).
     pub async fn start(mut self) -> Result<PullConsumer, Error> {
         self.check()?;
         self.setup.settings.limits.span = None;
@@ -197,17 +206,16 @@ impl PullConsumer {
     /// the previous poll as consumed.
     ///
     /// # Errors
-    /// [`Error::Closed`].
+    /// [`Error::Closed`]. The consumer retries any other failure, which [`PullConsumer::status`] shows meanwhile.
     pub async fn poll(&mut self, wait: Duration) -> Result<Vec<Arc<Received>>, Error> {
         let mut batch = self.next_batch(wait).await?.unwrap_or_default();
         self.record(&batch.messages);
         Ok(std::mem::take(&mut batch.messages).into())
     }
 
-    /// Takes the latest refusal of a pull that needs an operator to fix it, such as a missing permission. The consumer
-    /// keeps retrying meanwhile.
-    pub fn take_refusal(&self) -> Option<Error> {
-        self.core.refusal.lock().take()
+    /// Whether this consumer can do its work, and if not, why.
+    pub fn status(&self) -> ConsumerStatus {
+        self.core.status()
     }
 
     async fn next_batch(&mut self, wait: Duration) -> Result<Option<Batch>, Error> {
@@ -233,6 +241,9 @@ impl PullConsumer {
     /// consumed. If you drop the stream, its last message is treated like the last poll's, and consumption resumes
     /// after it.
     ///
+    /// A failure that needs an operator or has lasted 3 s is yielded as an error, and again every 10 s. The consumer
+    /// keeps retrying, so the stream goes on after an error. A missing topic is no error.
+    ///
     /// ```
     /// # use futures::StreamExt;
     /// # use metaq::client::{ConsumeFrom, Message};
@@ -244,9 +255,9 @@ impl PullConsumer {
     /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
     /// # let audit = client.pull_consumer("audit").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     /// # let mut consumer = audit.start().await?;
-    /// let mut orders = std::pin::pin!(consumer.stream());
+    /// let mut orders = consumer.stream();
     /// while let Some(order) = orders.next().await {
-    ///     println!("{}", order.message_id());
+    ///     println!("{}", order?.message_id());
     /// #   break;
     /// }
     /// # client.close().await;
@@ -254,15 +265,23 @@ impl PullConsumer {
     /// # Ok(())
     /// # }
     /// ```
-    pub fn stream(&mut self) -> impl Stream<Item = Arc<Received>> + '_ {
-        unfold((self, Batch::default()), |(consumer, mut batch)| async move {
+    pub fn stream(&mut self) -> impl Stream<Item = Result<Arc<Received>, Error>> + Send + Unpin + '_ {
+        let state = (self, Batch::default(), Duration::ZERO);
+        Box::pin(unfold(state, |(consumer, mut batch, mut look_at)| async move {
             while batch.messages.is_empty() {
+                let now = consumer.core.now();
+                if now >= look_at {
+                    match consumer.core.review_status() {
+                        None | Some(Error::NoRoute { .. }) => look_at = now + STREAM_POLL,
+                        Some(error) => return Some((Err(error), (consumer, batch, now + ERROR_INTERVAL))),
+                    }
+                }
                 batch = consumer.next_batch(STREAM_POLL).await.ok()?.unwrap_or_default();
             }
             let next = batch.messages.pop_front()?;
             consumer.record([&next]);
-            Some((next, (consumer, batch)))
-        })
+            Some((Ok(next), (consumer, batch, look_at)))
+        }))
     }
 
     /// Commits the offsets of all polled messages, including the last poll's. After `Ok`, metaq's brokers have saved
@@ -332,9 +351,12 @@ impl PullConsumer {
 
     /// Marks all polled messages as consumed, commits them if auto-commit is on, and leaves the group. If the consumer
     /// is dropped instead, the last poll's messages are redelivered.
-    pub async fn close(self) {
+    ///
+    /// # Errors
+    /// The offsets that were not committed within 5 s. The consumer has stopped in any case.
+    pub async fn close(self) -> Result<(), CommitError> {
         self.taken_done();
-        self.core.stop(Duration::ZERO).await;
+        self.core.stop(CLOSE_LIMIT).await
     }
 
     fn owned(&self) -> Vec<Arc<OwnedQueue>> {

@@ -26,9 +26,6 @@ const HOLD_SLACK: Duration = Duration::from_secs(15);
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 /// The pause after a FLOW_CONTROL response.
 const AFTER_FLOW_CONTROL: Duration = Duration::from_millis(20);
-/// The response codes that persist until an operator fixes their cause.
-const PERMANENT_REFUSALS: [i32; 3] =
-    [response::NO_PERMISSION, response::SUBSCRIPTION_GROUP_NOT_EXIST, response::SUBSCRIPTION_PARSE_FAILED];
 /// Bits of a pull's `sysFlag`: the broker may suspend the pull, and the pull carries its subscription.
 const MAY_BE_HELD: i32 = 2;
 pub(super) const HAS_SUBSCRIPTION: i32 = 4;
@@ -44,7 +41,6 @@ pub(super) enum Pulled {
 /// Pulls until the queue is revoked, the broker moves its offset, or the consumer stops.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
     let mut broker_id = 0;
-    let mut refused = None;
     loop {
         wait_for_room(&core, &owned).await;
         if owned.is_dropped() || core.is_stopping() {
@@ -63,25 +59,12 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         let pause = match pulled {
             Ok(Pulled::Messages { messages, next, broker_id: id }) => {
                 broker_id = id;
-                refused = None;
                 deliver(&core, &owned, messages, next);
                 continue;
             }
             Ok(Pulled::Moved { next }) => return core.tell(RebalanceMessage::Moved { owned, next }),
             Err(Error::Closed) => return,
-            Err(error) => {
-                let permanent = error.code().filter(|code| PERMANENT_REFUSALS.contains(code));
-                if std::mem::replace(&mut refused, permanent) != permanent && permanent.is_some() {
-                    let group = &core.group;
-                    let queue = &owned.queue;
-                    tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, retrying: {error}");
-                }
-                let pause = after_error(&core, &owned, &error);
-                if permanent.is_some() {
-                    *core.refusal.lock() = Some(error);
-                }
-                pause
-            }
+            Err(error) => after_error(&core, &owned, &error),
         };
         core.client.env.clock.timeout(pause, revoked(&owned)).await;
     }
@@ -91,6 +74,8 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
 async fn wait_for_room(core: &Core, owned: &OwnedQueue) {
     let paused = || owned.is_paused() || core.paused.load(Ordering::Acquire);
     while !owned.is_dropped() && (paused() || owned.process().is_full(&core.settings.limits)) {
+        // A paused queue makes no pull that could end its failure.
+        core.note(&owned.pull_failure, None);
         owned.room.notified().await;
     }
 }
@@ -123,7 +108,20 @@ fn deliver(core: &Arc<Core>, owned: &Arc<OwnedQueue>, messages: Vec<Arc<Received
     }
 }
 
+/// Makes one pull, and records its outcome in the consumer's status.
 pub(super) async fn pull(
+    core: &Core,
+    owned: &OwnedQueue,
+    broker_id: i64,
+    subscription: &SubscriptionData,
+) -> Result<Pulled, Error> {
+    let pulled = request_messages(core, owned, broker_id, subscription).await;
+    let is_throttled = pulled.as_ref().is_err_and(|error| error.code() == Some(response::FLOW_CONTROL));
+    core.note(&owned.pull_failure, if is_throttled { None } else { pulled.as_ref().err() });
+    pulled
+}
+
+async fn request_messages(
     core: &Core,
     owned: &OwnedQueue,
     broker_id: i64,
@@ -188,7 +186,8 @@ fn pull_command(core: &Core, owned: &OwnedQueue, subscription: &SubscriptionData
     // A push consumer sends its subscriptions in heartbeats. A pull consumer may have no group, so each pull carries
     // one.
     let sends_subscription = core.handler.is_pull_consumer();
-    let waits = !matches!(core.handler, Handler::Scheduled(_));
+    // The pull after a failure does not wait for messages, so that the status shows a recovery at once.
+    let waits = !matches!(core.handler, Handler::Scheduled(_)) && owned.pull_failure.get().is_none();
     let header = PullHeader {
         consumer_group: core.group.as_str().into(),
         topic: owned.queue.topic.as_str().into(),

@@ -12,10 +12,11 @@ use super::core::Handler;
 use super::listener::{Action, OrderlyAction, of_batches, of_messages};
 use super::seek::Position;
 use super::setup::Setup;
-use super::stop::StopOnDrop;
+use super::stop::{CommitError, StopOnDrop};
 use crate::client::error::Error;
 use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;
+use crate::client::status::ConsumerStatus;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
 
@@ -52,7 +53,7 @@ use crate::proto::filter::ExpressionType;
 ///     })
 ///     .await?;
 /// # assert_eq!(bills.recv().await.unwrap(), "a book");
-/// consumer.stop(Duration::from_secs(10)).await;
+/// consumer.stop(Duration::from_secs(10)).await?;
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -87,7 +88,7 @@ use crate::proto::filter::ExpressionType;
 /// # let queue = entered.recv().await.unwrap();
 /// consumer.seek(&queue, Position::Begin).await?;
 /// # assert_eq!(entered.recv().await.unwrap(), queue);
-/// # consumer.stop(std::time::Duration::from_secs(10)).await;
+/// # consumer.stop(std::time::Duration::from_secs(10)).await?;
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -148,6 +149,7 @@ impl PushConsumerBuilder {
     /// Where a broadcasting member keeps its offsets: `directory/group/offsets.json`. The default directory is the Java
     /// client's, `~/.rocketmq_offsets/ADDRESS@DEFAULT`. Two members on one machine need two directories.
     pub fn local_offsets(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.setup.given.insert("local_offsets");
         self.setup.local_offsets = directory.into();
         self
     }
@@ -162,6 +164,7 @@ impl PushConsumerBuilder {
     /// How a rebalance assigns queues to members. The default is contiguous ranges of even size. All members must use
     /// the same.
     pub fn allocation(mut self, allocation: Allocation) -> Self {
+        self.setup.given.insert("allocation");
         self.setup.settings.allocation = allocation;
         self
     }
@@ -172,22 +175,28 @@ impl PushConsumerBuilder {
         self
     }
 
-    /// The timeout of one call of a concurrent listener. Default 15 min; 1 ms to 24 h. The call is then cancelled at
-    /// its next await, and its messages are redelivered.
+    /// The timeout of one listener call: 1 ms to 24 h. Default 15 min, or none for an orderly consumer. The call is
+    /// then cancelled at its next await, and counts as failed.
     pub fn consume_timeout(mut self, limit: Duration) -> Self {
-        self.setup.settings.consume_timeout = limit;
+        self.setup.settings.consume_timeout = Some(limit);
         self
     }
 
     /// How many times a failed message is retried before it goes to the dead-letter queue; 0 or more. Default 16, or
     /// unlimited for an orderly consumer.
+    ///
+    /// An orderly consumer counts the attempts in memory, as Java's does. The count starts again when the process
+    /// restarts or the queue changes hands, so a message that crashes its process never reaches the limit. For a count
+    /// that the broker keeps, use a simple consumer with [`fifo`](crate::client::SimpleConsumerBuilder::fifo).
     pub fn max_reconsume_times(mut self, times: i32) -> Self {
+        self.setup.given.insert("max_reconsume_times");
         self.setup.settings.max_reconsume_times = Some(times);
         self
     }
 
     /// How long an orderly consumer pauses a queue after a failure. Default 1 s; 10 ms to 30 s.
     pub fn suspend(mut self, pause: Duration) -> Self {
+        self.setup.given.insert("suspend");
         self.setup.settings.suspend = pause;
         self
     }
@@ -196,9 +205,10 @@ impl PushConsumerBuilder {
     ///
     /// - `messages`: default 1000; 1 to 1,000,000.
     /// - `bytes`: default 100 MiB; 1 KiB to 4 GiB.
-    /// - `span`, the distance between the first and last buffered offset: default 2000; at least 1. Orderly consumers
-    ///   ignore it.
+    /// - `span`, the distance between the first and last buffered offset: at least 1. Default 2000, or unlimited
+    ///   for an orderly consumer.
     pub fn flow_control(mut self, messages: usize, bytes: usize, span: i64) -> Self {
+        self.setup.given.insert("flow_control");
         let limits = &mut self.setup.settings.limits;
         limits.count = messages;
         limits.bytes = bytes;
@@ -223,8 +233,10 @@ impl PushConsumerBuilder {
     /// a failure.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an invalid setup, such as an option out of range; [`Error::Refused`] if a broker rejects
-    /// the SQL92 expression. Missing topics and brokers are not errors: the consumer waits for them.
+    /// [`Error::Invalid`] for an invalid setup, such as an option that is out of range or that this kind of consumer
+    /// does not use. [`Error::Refused`] if a broker rejects the credentials or the SQL92 expression.
+    /// [`Error::NoNameServer`] if a NameServer's certificate is not trusted. Missing topics and servers are not errors:
+    /// the consumer waits for them, and its [`status`](PushConsumer::status) says so.
     pub async fn concurrently<F>(
         self,
         listener: impl Fn(Arc<Received>) -> F + Send + Sync + 'static,
@@ -273,6 +285,11 @@ impl PushConsumerBuilder {
 }
 
 impl PushConsumer {
+    /// Whether this consumer can do its work, and if not, why.
+    pub fn status(&self) -> ConsumerStatus {
+        self.core.status()
+    }
+
     /// The queues currently assigned to this consumer.
     pub fn queues(&self) -> Vec<MessageQueue> {
         self.core.owned().keys().cloned().collect()
@@ -326,7 +343,11 @@ impl PushConsumer {
 
     /// Shuts down. Waits up to `grace` for running listener calls and cancels the rest. Then commits offsets, releases
     /// locks and leaves the group, so that other members take over at once.
-    pub async fn stop(self, grace: Duration) {
-        self.core.stop(grace).await;
+    ///
+    /// # Errors
+    /// The offsets that were not committed. A failed commit is repeated for the rest of `grace`, and a broker that does
+    /// not respond adds a few seconds to that. The consumer has stopped in any case.
+    pub async fn stop(self, grace: Duration) -> Result<(), CommitError> {
+        self.core.stop(grace).await
     }
 }

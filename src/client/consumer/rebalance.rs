@@ -19,11 +19,13 @@ use tracing::Instrument;
 use super::core::Core;
 use super::owned::OwnedQueue;
 use super::seek::SeekTarget;
+use super::stop::CommitError;
 use crate::client::MessageQueue;
 use crate::client::error::ANY_BROKER;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
+use crate::client::status::gravest;
 use crate::env::spawn;
 use crate::proto::body::TopicRouteData;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
@@ -43,7 +45,7 @@ pub(super) enum RebalanceMessage {
     Rebalance,
     /// Runs the periodic rebalance.
     Tick,
-    /// Commits the consumed offsets of all owned queues, if auto-commit is on.
+    /// Commits the consumed offsets of all owned queues, if auto-commit is on, and logs a failure that has lasted.
     Commit,
     /// A pull got PULL_OFFSET_MOVED. The queue is released, and acquired again at offset `next`.
     Moved { owned: Arc<OwnedQueue>, next: i64 },
@@ -58,7 +60,7 @@ pub(super) enum RebalanceMessage {
     /// Asks whether the last rebalance acquired every queue that is assigned to this consumer.
     HasShare { done: oneshot::Sender<bool> },
     /// Waits up to `grace` for running listener calls, releases all queues, leaves the group, and stops the actor.
-    Stop { grace: Duration, done: oneshot::Sender<()> },
+    Stop { grace: Duration, done: oneshot::Sender<Result<(), CommitError>> },
 }
 
 /// Computes which queues are assigned to a consumer, and acquires and releases them. Each consumer has one.
@@ -69,6 +71,8 @@ pub(super) struct State {
     began: Duration,
     /// Whether the last rebalance left nothing to retry.
     complete: bool,
+    /// The failures of the running rebalance.
+    pub failures: Vec<Error>,
     /// The offsets at which queues restart after a seek, a reset or a moved offset. An entry is removed when its queue
     /// is acquired again, or assigned to another member.
     pub seeks: BTreeMap<MessageQueue, SeekTarget>,
@@ -83,7 +87,7 @@ impl Actor for RebalanceActor {
         myself.send_interval(PERIOD, || RebalanceMessage::Tick);
         myself.send_interval(COMMIT_PERIOD, || RebalanceMessage::Commit);
         let began = core.now();
-        Ok(State { core, began, complete: false, seeks: BTreeMap::new() })
+        Ok(State { core, began, complete: false, failures: Vec::new(), seeks: BTreeMap::new() })
     }
 
     async fn handle(
@@ -98,7 +102,10 @@ impl Actor for RebalanceActor {
                 state.rebalance().await;
             }
             RebalanceMessage::Tick => state.rebalance().await,
-            RebalanceMessage::Commit => state.commit_all(),
+            RebalanceMessage::Commit => {
+                state.commit_all();
+                state.core.review_status();
+            }
             RebalanceMessage::Moved { owned, next } => {
                 tracing::info!(queue = ?owned.queue, next, "the broker moved the consumer offset");
                 // With auto-commit, the release commits `next` and the queue restarts there. Without it, remember
@@ -128,8 +135,7 @@ impl Actor for RebalanceActor {
                 let _ = done.send(state.complete);
             }
             RebalanceMessage::Stop { grace, done } => {
-                state.stop(grace).await;
-                let _ = done.send(());
+                let _ = done.send(state.stop(grace).await);
                 myself.stop(None);
             }
         }
@@ -159,13 +165,19 @@ impl State {
                 Ok(share) => complete &= self.apply(&topic, share).await,
                 // A missing topic waits for the periodic rebalance. Only a new consumer's retry topic is expected
                 // sooner.
-                Err(Error::NoRoute { .. }) if topic != self.core.retry_topic() || self.is_retry_topic_overdue() => {}
+                Err(Error::NoRoute { .. }) if topic == self.core.retry_topic() => {
+                    complete &= self.is_retry_topic_overdue();
+                }
+                Err(error @ Error::NoRoute { .. }) => self.failures.push(error),
                 Err(error) => {
                     tracing::debug!(topic, %error, "cannot compute the queue assignment of a topic");
+                    self.failures.push(error);
                     complete = false;
                 }
             }
         }
+        self.core.note(&self.core.rebalance_failure, gravest(self.failures.drain(..)).as_ref());
+        self.core.review_status();
         self.complete = complete;
         if !complete {
             self.core.rebalance_after(AGAIN_AFTER);

@@ -12,10 +12,11 @@ use super::poll::PullConsumerBuilder;
 use super::pull::{Pulled, after_error, pull, revoked};
 use super::rebalance::RebalanceMessage;
 use super::seek::Position;
-use super::stop::StopOnDrop;
+use super::stop::{CommitError, StopOnDrop};
 use crate::client::MessageQueue;
 use crate::client::error::Error;
 use crate::client::message::Received;
+use crate::client::status::ConsumerStatus;
 use crate::env::BoxFuture;
 
 /// The pause before messages are redelivered after the callback panicked.
@@ -60,7 +61,7 @@ pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture
 /// let archive = client.pull_consumer("archive").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
 /// let consumer = archive.poll_max(500).scheduled(task).await?;
 /// # assert_eq!(archived.recv().await, Some(1));
-/// consumer.stop(Duration::from_secs(10)).await;
+/// consumer.stop(Duration::from_secs(10)).await?;
 /// # client.close().await;
 /// # cluster.stop().await?;
 /// # Ok(())
@@ -109,6 +110,11 @@ impl PullConsumerBuilder {
 }
 
 impl ScheduledConsumer {
+    /// Whether this consumer can do its work, and if not, why.
+    pub fn status(&self) -> ConsumerStatus {
+        self.core.status()
+    }
+
     /// The queues currently assigned to this consumer.
     pub fn queues(&self) -> Vec<MessageQueue> {
         self.core.owned().keys().cloned().collect()
@@ -126,8 +132,12 @@ impl ScheduledConsumer {
 
     /// Shuts down. Waits up to `grace` for running calls and cancels the rest. Then commits offsets and leaves the
     /// group.
-    pub async fn stop(self, grace: Duration) {
-        self.core.stop(grace).await;
+    ///
+    /// # Errors
+    /// The offsets that were not committed. A failed commit is repeated for the rest of `grace`, and a broker that does
+    /// not respond adds a few seconds to that. The consumer has stopped in any case.
+    pub async fn stop(self, grace: Duration) -> Result<(), CommitError> {
+        self.core.stop(grace).await
     }
 }
 

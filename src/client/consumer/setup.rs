@@ -11,13 +11,14 @@ use tokio::sync::oneshot;
 
 use super::concurrent::PendingBatches;
 use super::core::{Core, Handler, Settings};
+use super::health::LastFailure;
 use super::info::{Counters, Member};
 use super::listener_calls::ListenerCalls;
 use super::locks;
 use super::offsets::{LocalOffsets, Offsets};
 use super::rebalance::{RebalanceActor, RebalanceMessage};
 use super::stop::StopOnDrop;
-use crate::client::error::Error;
+use crate::client::error::{ConnectionFailure, Error};
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::{Client, MessageQueue};
 use crate::env::spawn;
@@ -39,6 +40,8 @@ pub(super) struct Setup {
     pub assigned: Option<Vec<MessageQueue>>,
     pub broadcasting: bool,
     pub local_offsets: PathBuf,
+    /// Of the options that only some consumers use, the names of those that the application has set.
+    pub given: BTreeSet<&'static str>,
 }
 
 impl Setup {
@@ -54,6 +57,7 @@ impl Setup {
             assigned: None,
             broadcasting: false,
             local_offsets: home.join(".rocketmq_offsets").join(format!("{address}@DEFAULT")),
+            given: BTreeSet::new(),
         }
     }
 
@@ -62,6 +66,7 @@ impl Setup {
         let group = self.group.clone().unwrap_or_else(|| NO_GROUP.to_owned());
         validate_group(&group).map_err(|error| Error::Invalid(error.to_string()))?;
         self.settings.check()?;
+        self.refuse_unused_options(&handler)?;
         let mut subscriptions = self.compiled()?;
         let shared = &self.client.shared;
         for subscription in subscriptions.values() {
@@ -82,7 +87,7 @@ impl Setup {
         let topics: Vec<String> = subscriptions.keys().cloned().collect();
         let filtered = self.assigned.is_some() || subscriptions.values().any(|one| one.sub_string != "*");
         let mut settings = self.settings;
-        if matches!(handler, Handler::Orderly(_)) {
+        if matches!(handler, Handler::Orderly(_)) && !self.given.contains("flow_control") {
             settings.limits.span = None;
         }
         let core = Arc::new(Core {
@@ -100,7 +105,8 @@ impl Setup {
             actor: OnceLock::new(),
             membership: OnceLock::new(),
             paused: AtomicBool::new(false),
-            refusal: parking_lot::Mutex::default(),
+            rebalance_failure: LastFailure::default(),
+            outage: Mutex::default(),
             rebalance_pending: AtomicBool::new(false),
             counters: Counters::default(),
             started_at: shared.env.clock.now(),
@@ -116,6 +122,23 @@ impl Setup {
         }
         consumer.begin(topics, member).await?;
         Ok(consumer)
+    }
+
+    fn refuse_unused_options(&self, handler: &Handler) -> Result<(), Error> {
+        let is_concurrent = matches!(handler, Handler::Concurrent(_));
+        let rules = [
+            ("suspend", is_concurrent, "a concurrent consumer"),
+            ("max_reconsume_times", is_concurrent && self.broadcasting, "a concurrent consumer that broadcasts"),
+            ("local_offsets", !self.broadcasting, "a consumer that does not broadcast"),
+            ("allocation", self.broadcasting, "a consumer that broadcasts"),
+            ("allocation", self.assigned.is_some(), "a consumer with assigned queues"),
+            ("auto_commit", self.group.is_none(), "a reader without a group"),
+            ("flow_control", matches!(handler, Handler::Scheduled(_)), "a scheduled consumer"),
+        ];
+        match rules.into_iter().find(|(option, is_unused, _)| *is_unused && self.given.contains(option)) {
+            Some((option, _, consumer)) => Err(Error::Invalid(format!("`{option}` is of no use to {consumer}"))),
+            None => Ok(()),
+        }
     }
 
     fn compiled(&self) -> Result<BTreeMap<String, SubscriptionData>, Error> {
@@ -174,8 +197,12 @@ impl Core {
             spawn(locks::keep(Arc::downgrade(self), Arc::clone(&self.client.env.clock)));
         }
         for topic in &topics {
-            // A missing route is no error: each rebalance asks for it again.
-            let _ = self.client.fresh_route(topic).await;
+            // Each rebalance asks for a missing route again, but no retry makes a certificate trusted.
+            if let Err(error) = self.client.fresh_route(topic).await
+                && error.connection_failure() == Some(ConnectionFailure::Certificate)
+            {
+                return Err(error);
+            }
         }
         if member && let Some(denial) = self.client.heartbeat_all().await {
             return Err(denial);

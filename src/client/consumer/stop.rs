@@ -1,5 +1,6 @@
 //! Shuts a consumer down, explicitly or when the application drops it.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +9,26 @@ use tokio::sync::oneshot;
 
 use super::core::Core;
 use super::rebalance::RebalanceMessage;
+use crate::client::MessageQueue;
+use crate::client::error::Error;
+
+/// A consumer has stopped without committing all that it had consumed. The group gets those messages again.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the offsets of {} queues were not committed, so consumed messages may come again: {cause}", .offsets.len())]
+#[non_exhaustive]
+pub struct CommitError {
+    /// The offset that each of these queues should have had. A commit that timed out may have reached its broker.
+    pub offsets: BTreeMap<MessageQueue, i64>,
+    /// Why the first of them was not committed.
+    pub cause: Error,
+}
+
+impl CommitError {
+    pub(super) fn and(mut self, other: CommitError) -> CommitError {
+        self.offsets.extend(other.offsets);
+        self
+    }
+}
 
 /// The application's handle to a consumer. Dropping it stops the consumer without waiting for running listener calls.
 pub(super) struct StopOnDrop(pub Arc<Core>);
@@ -30,11 +51,11 @@ impl Drop for StopOnDrop {
 
 impl Core {
     /// Waits up to `grace` for running listener calls, releases all queues, and leaves the group.
-    pub async fn stop(&self, grace: Duration) {
+    pub async fn stop(&self, grace: Duration) -> Result<(), CommitError> {
         let (done, stopped) = oneshot::channel();
         self.tell(RebalanceMessage::Stop { grace, done });
         // An error means that the actor has stopped already.
-        let _ = stopped.await;
+        stopped.await.unwrap_or_else(|_| Err(CommitError { offsets: BTreeMap::new(), cause: Error::Closed }))
     }
 
     /// Starts a shutdown without a grace period, and does not wait for it.

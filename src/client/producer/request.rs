@@ -71,7 +71,7 @@ impl Producer {
     /// let prices = prices.await?;
     /// let price = producer.request(Message::new("Prices", "a book"), Duration::from_secs(5)).await?;
     /// assert_eq!(price.body, "12.50");
-    /// # prices.stop(Duration::from_secs(1)).await;
+    /// # prices.stop(Duration::from_secs(1)).await?;
     /// # client.close().await;
     /// # cluster.stop().await?;
     /// # Ok(())

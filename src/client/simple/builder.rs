@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use super::member::Member;
+use super::sources::Sources;
 use super::{Core, SimpleConsumer};
 use crate::client::consumer::check_subscribed;
 use crate::client::rules::ranges::in_range;
@@ -100,9 +101,11 @@ impl SimpleConsumerBuilder {
     pub async fn start(self) -> Result<SimpleConsumer, Error> {
         let subscriptions = self.checked()?;
         let SimpleConsumerBuilder { client: Client { shared: client }, group, settings, .. } = self;
+        let mut sources = Sources::default();
         for topic in subscriptions.keys() {
             match client.fresh_route(topic).await {
-                Ok(_) | Err(Error::NoRoute { .. }) => {}
+                Ok(_) => {}
+                Err(Error::NoRoute { topic }) => sources.missing = Some(topic),
                 Err(error) => return Err(error),
             }
         }
@@ -112,7 +115,8 @@ impl SimpleConsumerBuilder {
             group,
             settings,
             subscriptions,
-            sources: Mutex::default(),
+            sources: Mutex::new(sources),
+            outage: Mutex::default(),
             changed: Notify::new(),
             has_ended: AtomicBool::new(false),
         });

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures::stream::{Stream, unfold};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
@@ -31,12 +32,15 @@ use super::error::Error;
 use super::instance::Shared;
 use super::rules::memberships::Membership;
 use super::rules::ranges::in_range;
+use super::status::{ConsumerStatus, Outage, gravest};
 use crate::env::Millis;
 use crate::proto::filter::SubscriptionData;
 
 /// The time allowed for a broker to store a lease or an ack. The broker's own fsync and replication timeouts are
 /// shorter.
 const STORE_LIMIT: Duration = Duration::from_secs(8);
+/// The timeout of a stream's receives, and so the interval of its errors while all brokers fail.
+const STREAM_RECEIVE: Duration = Duration::from_secs(10);
 
 /// A consumer that acknowledges each message, like the `SimpleConsumer` of RocketMQ 5's SDKs or an SQS client. Created by
 /// [`Client::simple_consumer`](super::Client::simple_consumer).
@@ -89,6 +93,7 @@ struct Core {
     settings: Settings,
     subscriptions: BTreeMap<String, SubscriptionData>,
     sources: Mutex<Sources>,
+    outage: Mutex<Outage>,
     /// Notified when a source may have messages, or a route has changed.
     changed: Notify,
     has_ended: AtomicBool,
@@ -103,6 +108,20 @@ impl Core {
     fn has_ended(&self) -> bool {
         self.has_ended.load(Ordering::Acquire) || self.client.is_closed()
     }
+
+    fn status(&self) -> ConsumerStatus {
+        if self.has_ended() {
+            return ConsumerStatus::Closed;
+        }
+        let failure = gravest(self.sources().all_failures());
+        failure.map_or(ConsumerStatus::Ready, ConsumerStatus::Failing)
+    }
+
+    /// Logs the start or the end of an outage.
+    fn review_status(&self) {
+        let mut outage = self.outage.lock();
+        outage.observe(&self.group, &self.status(), self.client.env.clock.monotonic());
+    }
 }
 
 impl SimpleConsumer {
@@ -116,6 +135,46 @@ impl SimpleConsumer {
     /// Any other failure is retried, and returned only if all brokers are failing when `timeout` ends.
     pub async fn receive(&self, timeout: Duration) -> Result<Vec<Leased>, Error> {
         self.core.receive(timeout).await
+    }
+
+    /// The messages and the errors of repeated [receives](SimpleConsumer::receive). The stream goes on after an error,
+    /// and ends when the client is closed.
+    ///
+    /// It receives up to [`batch_size`](SimpleConsumerBuilder::batch_size) messages at a time, whose invisible time runs
+    /// while they wait in the stream. If you drop the stream, those come again when that time ends.
+    ///
+    /// ```no_run
+    /// use futures::StreamExt;
+    ///
+    /// # async fn bill(consumer: metaq::client::SimpleConsumer) -> Result<(), metaq::client::Error> {
+    /// let mut orders = consumer.stream();
+    /// while let Some(order) = orders.next().await {
+    ///     let order = order?;
+    ///     println!("{}", order.message_id());
+    ///     consumer.ack(&order).await?;
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn stream(&self) -> impl Stream<Item = Result<Leased, Error>> + Send + Unpin + '_ {
+        Box::pin(unfold(Vec::new().into_iter(), move |mut received| async move {
+            loop {
+                if let Some(message) = received.next() {
+                    return Some((Ok(message), received));
+                }
+                match self.receive(STREAM_RECEIVE).await {
+                    Ok(messages) => received = messages.into_iter(),
+                    Err(Error::Closed) => return None,
+                    Err(error) => return Some((Err(error), received)),
+                }
+            }
+        }))
+    }
+
+    /// Whether this consumer can do its work, and if not, why. It makes requests only while it receives, so the status
+    /// is that of its last receive, or of its start.
+    pub fn status(&self) -> ConsumerStatus {
+        self.core.status()
     }
 
     /// Acknowledges a message. metaq has stored the ack as safely as a sent message when this returns.

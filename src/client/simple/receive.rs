@@ -11,6 +11,7 @@ use super::sources::{LOOKUP_INTERVAL, Source};
 use super::{Core, Leased, STORE_LIMIT};
 use crate::client::consumer::matches_tags;
 use crate::client::instance::refusal;
+use crate::client::status::is_permanent;
 use crate::client::timing::Deadline;
 use crate::client::{ConsumeFrom, Error};
 use crate::env::spawn;
@@ -24,14 +25,6 @@ const HOLD: Duration = Duration::from_secs(15);
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 /// The pause after a notification that led to no message: another member was faster, or a filter skipped the message.
 const AFTER_FALSE_ALARM: Duration = Duration::from_millis(20);
-/// The response codes that persist until an operator fixes their cause.
-const PERMANENT_REFUSALS: [i32; 5] = [
-    response::NO_PERMISSION,
-    response::SUBSCRIPTION_GROUP_NOT_EXIST,
-    response::SUBSCRIPTION_PARSE_FAILED,
-    response::REQUEST_CODE_NOT_SUPPORTED,
-    response::INVALID_PARAMETER,
-];
 
 impl Core {
     pub(super) async fn receive(self: &Arc<Core>, timeout: Duration) -> Result<Vec<Leased>, Error> {
@@ -46,6 +39,7 @@ impl Core {
             let changed = self.changed.notified();
             let left = deadline.left(clock);
             let (next, count) = self.next_source();
+            self.review_status();
             // Even after the deadline, each source gets one POP request.
             let next = if late_requests < count { next } else { None };
             let Some(source) = next else {
@@ -58,9 +52,7 @@ impl Core {
             let hold = (count == 1).then(|| left.min(HOLD));
             match self.pop_in_task(source, hold).await {
                 Ok(messages) if !messages.is_empty() => return Ok(messages),
-                Err(error) if error.code().is_some_and(|code| PERMANENT_REFUSALS.contains(&code)) => {
-                    refused = Some(error)
-                }
+                Err(error) if is_permanent(&error) => refused = Some(error),
                 Ok(_) | Err(_) => {}
             }
             late_requests += usize::from(deadline.left(clock).is_zero());
@@ -82,6 +74,7 @@ impl Core {
             }
         }
         let mut sources = self.sources();
+        sources.missing = missing.first().map(|topic| topic.to_string());
         if !missing.is_empty() && sources.may_look_up(self.client.env.clock.monotonic()) {
             for topic in missing {
                 self.client.refresh_soon(topic);
@@ -97,7 +90,9 @@ impl Core {
         let core = Arc::clone(self);
         let (done, result) = oneshot::channel();
         spawn(async move {
-            if let Err(Ok(mut unwanted)) = done.send(core.pop_and_note(&source, hold).await) {
+            let popped = core.pop_and_note(&source, hold).await;
+            core.review_status();
+            if let Err(Ok(mut unwanted)) = done.send(popped) {
                 crate::sometimes!(
                     !unwanted.is_empty(),
                     "a simple consumer gave back the messages of a cancelled receive"
@@ -115,7 +110,10 @@ impl Core {
         let repeated = self.sources().state(source).and_then(|state| state.attempt_id.take());
         let fresh = || format!("{}-{:016x}", self.client.id, self.client.env.rng.next_u64());
         let attempt_id = self.settings.is_fifo.then(|| repeated.unwrap_or_else(fresh));
-        let result = self.pop(source, hold.unwrap_or_default(), attempt_id.as_deref()).await;
+        // The request after a failure does not wait for messages, so that the status shows a recovery at once.
+        let is_failing = self.sources().state(source).is_some_and(|state| state.failure.is_some());
+        let wait = if is_failing { Duration::ZERO } else { hold.unwrap_or_default() };
+        let result = self.pop(source, wait, attempt_id.as_deref()).await;
 
         let mut sources = self.sources();
         let Some(state) = sources.state(source) else { return result };

@@ -33,6 +33,8 @@ pub(super) struct Sources {
     states: BTreeMap<Source, State>,
     last: Option<Source>,
     looked_up_at: Option<Duration>,
+    /// A subscribed topic that has no source.
+    pub missing: Option<String>,
 }
 
 impl Sources {
@@ -65,6 +67,12 @@ impl Sources {
     pub(super) fn failure(&self) -> Option<Error> {
         let failures: Option<Vec<&Error>> = self.states.values().map(|state| state.failure.as_ref()).collect();
         failures?.pop().cloned()
+    }
+
+    /// The failure of each failing source, and that of a missing topic.
+    pub(super) fn all_failures(&self) -> impl Iterator<Item = Error> {
+        let missing = self.missing.clone().map(|topic| Error::NoRoute { topic });
+        self.states.values().filter_map(|state| state.failure.clone()).chain(missing)
     }
 
     /// Whether a lookup of missing routes is due. If so, records `now` as the time of the last lookup.

@@ -78,7 +78,7 @@ async fn refuse(scene: Arc<Scene>) {
         sent(producer.send(Message::new(&topic, format!("refused{number}")).key(format!("k{number}"))).await);
     }
     until("all to be refused", async || (0..REFUSED).all(|number| inbox.count(&format!("refused{number}")) > 0)).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 async fn consume(scene: Arc<Scene>) {

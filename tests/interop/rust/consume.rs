@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::{StreamExt, pin_mut};
+use futures::StreamExt;
 use metaq::client::{ConsumeFrom, Error, Message, NextPull, OrderlyAction, Position, Received};
 use metaq::env::Millis;
 
@@ -133,7 +133,7 @@ async fn pull(scene: Arc<Scene>) {
         assert_eq!(got, (first..50).map(|number| format!("m{number}")).collect::<Vec<_>>(), "from {place:?}");
     }
     assert!(matches!(reader.seek(&queue, Position::Offset(1000)).await, Err(Error::Invalid(_))));
-    reader.close().await;
+    reader.close().await.unwrap();
 }
 
 /// A pull consumer that shares the topic's queues, and goes on where the last one stopped.
@@ -152,7 +152,7 @@ async fn poll(scene: Arc<Scene>) {
         }
         inbox.await_exactly(&bodies).await;
         consumer.commit().await.unwrap();
-        consumer.close().await;
+        consumer.close().await.unwrap();
     }
     assert_eq!(scene.client().admin().lag(&scene.group(), Some(&topic)).await.unwrap().total(), 0);
 }
@@ -164,14 +164,13 @@ async fn stream(scene: Arc<Scene>) {
     let mut consumer = builder.consume_from(ConsumeFrom::First).start().await.unwrap();
     let inbox = Inbox::default();
     {
-        let messages = consumer.stream().take(bodies.len());
-        pin_mut!(messages);
+        let mut messages = consumer.stream().take(bodies.len());
         while let Some(message) = messages.next().await {
-            inbox.add(message);
+            inbox.add(message.unwrap());
         }
     }
     inbox.await_exactly(&bodies).await;
-    consumer.close().await;
+    consumer.close().await.unwrap();
 }
 
 async fn scheduled(scene: Arc<Scene>) {
@@ -185,6 +184,6 @@ async fn scheduled(scene: Arc<Scene>) {
     let builder = scene.client().pull_consumer(scene.group()).subscribe(&topic, "*");
     let consumer = builder.consume_from(ConsumeFrom::First).scheduled(task).await.unwrap();
     inbox.await_exactly(&send_many(&scene.producer(), &topic, "m", 60).await).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(scene.client().admin().lag(&scene.group(), Some(&topic)).await.unwrap().total(), 0);
 }

@@ -106,7 +106,7 @@ async fn admin(scene: Arc<Scene>) {
     let address = info.broker_addr_table["broker-a"].broker_addrs[&0].clone();
     assert!(admin.broker_settings(&address).await.unwrap().contains("brokerName=broker-a"));
     assert!(!admin.broker_state(&address).await.unwrap().is_empty());
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     admin.delete_group(&group, true).await.unwrap();
     assert!(!admin.groups().await.unwrap().contains_key(&group));
     admin.delete_topic(&topic).await.unwrap();
@@ -124,5 +124,5 @@ async fn reset(scene: Arc<Scene>) {
     assert_eq!((set.len(), set.values().sum::<i64>()), (QUEUES, 0));
     until("all to come again", async || inbox.all().len() >= 2 * bodies.len()).await;
     inbox.await_exactly(&[&bodies[..], &bodies[..]].concat()).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }

@@ -107,7 +107,7 @@ async fn join_and_leave(scene: Arc<Scene>, in_order: bool) {
     send_until(&scene, "alone", &mut sent, |round| queues(&one, round) == QUEUES).await;
     let second = start(&scene, &topic, &two, in_order).await;
     send_until(&scene, "both", &mut sent, |round| queues(&one, round) == 2 && queues(&two, round) == 2).await;
-    second.stop(LIMIT).await;
+    second.stop(LIMIT).await.unwrap();
     send_until(&scene, "again", &mut sent, |round| queues(&one, round) == QUEUES).await;
     until("all that was sent", async || {
         let got: BTreeSet<String> = one.bodies().into_iter().chain(two.bodies()).collect();
@@ -170,7 +170,7 @@ async fn consume_first_half(scene: Arc<Scene>) {
     let first = send_many(&producer, &topic, "first", 40).await;
     let (consumer, inbox) = scene.consume(&topic, "*").await;
     inbox.await_exactly(&first).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     send_many(&producer, &topic, "second", 40).await;
     send_to_each_queue(&producer, Message::new(&topic, "end")).await;
 }

@@ -131,9 +131,9 @@ async fn all_ways_to_send_and_consume_are_recorded_and_hold() {
     for group in ["many", "ordered"] {
         consumed(group, &takes, &case.path("takes"), all).await;
     }
-    polling.close().await;
-    many.stop(Duration::from_secs(5)).await;
-    ordered.stop(Duration::from_secs(5)).await;
+    polling.close().await.unwrap();
+    many.stop(Duration::from_secs(5)).await.unwrap();
+    ordered.stop(Duration::from_secs(5)).await.unwrap();
     takes.close().unwrap();
     case.read_all(&sends, all).await;
 
@@ -201,7 +201,7 @@ async fn a_history_that_ends_early_accuses_nobody() {
         sends.flush().unwrap();
     }
     consumed("cg", &takes, &case.path("takes"), 40).await;
-    consumer.stop(Duration::from_secs(5)).await;
+    consumer.stop(Duration::from_secs(5)).await.unwrap();
     case.read_all(&takes, 40).await;
     // As if the sender had been killed at some moment.
     let bytes = std::fs::read(case.path("sends")).unwrap();

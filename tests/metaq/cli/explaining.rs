@@ -65,7 +65,7 @@ async fn a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_di
     let healthy = builder.concurrently(|_| ready(Action::Done)).await.unwrap();
     server.until("group lag g --json", |ran| ran.out.matches(r#""lag":0"#).count() >= 2);
     assert_eq!(server.done("group explain g --patience 1s"), "Group g is not behind.\n");
-    healthy.stop(LIMIT).await;
+    healthy.stop(LIMIT).await.unwrap();
 
     let (client, builder) = member(&server, "g");
     let _hanging = builder.concurrently(|_| pending()).await.unwrap();
@@ -393,13 +393,13 @@ async fn a_redrive_reaches_its_group_or_is_refused() {
     let (client, builder) = member(&server, "g");
     let dying = builder.concurrently(|_| ready(Action::DeadLetter)).await.unwrap();
     finding(&server, "g", "30s", "deadLetters");
-    dying.stop(LIMIT).await;
+    dying.stop(LIMIT).await.unwrap();
     let (_client, builder) = member(&server, "g");
     let orderly = builder.orderly(|_| ready(OrderlyAction::Done)).await.unwrap();
     server.until("dlq redrive g --dry-run", |ran| ran.says("consume in order"));
     server.done("dlq redrive g --to-own-topic --yes");
     server.until("group lag g --topic g --format {end},{lag}", |ran| ran.out == "2,0\n");
-    orderly.stop(LIMIT).await;
+    orderly.stop(LIMIT).await.unwrap();
 
     // The group receives by POP when the letter is redriven, and pulls afterwards.
     let popping = client.simple_consumer("g").subscribe("g", "*").start().await.unwrap();
@@ -525,6 +525,6 @@ async fn pulling_and_receiving_members_of_one_topic_are_named() {
     let puller = builder.concurrently(|_| ready(Action::Done)).await.unwrap();
     let named = [format!("Member {} pulls.", pulling.id()), format!("Member {} receives.", receiving.id())];
     assert_eq!(finding(&server, "g", "30s", "mixedMembers")["evidence"], Value::from_iter(named));
-    puller.stop(LIMIT).await;
+    puller.stop(LIMIT).await.unwrap();
     server.until("group explain g", |ran| ran.out == "Group g is not behind.\n");
 }

@@ -57,7 +57,7 @@ async fn dead_letters_are_shown_and_consumed_again() {
     let (gives_up, _) = start(Action::DeadLetter).await;
     let count = |ran: &Ended| ran.out.matches("bad ").count();
     server.until(&["dlq", "show", "billing"], |ran| count(ran) == 3);
-    gives_up.stop(LIMIT).await;
+    gives_up.stop(LIMIT).await.unwrap();
     assert_eq!(server.json(&["dlq", "list"])[0]["new"], 3);
     assert!(server.done(&["dlq", "show", "billing"]).starts_with("TOPIC   BROKER"));
     for (filter, found) in [
@@ -86,7 +86,7 @@ async fn dead_letters_are_shown_and_consumed_again() {
     }
     all.sort();
     assert_eq!(all, ["bad 1", "bad 3"]);
-    consumes.stop(LIMIT).await;
+    consumes.stop(LIMIT).await.unwrap();
     assert_eq!(server.json(&["dlq", "list"])[0]["new"], 0);
     let rest = server.run(&["dlq", "redrive", "billing", "--yes"]);
     assert!(rest.err.contains("nothing to redrive") && rest.err.contains("--again"), "{rest:?}");

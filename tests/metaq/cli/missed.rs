@@ -292,7 +292,7 @@ async fn a_redelivery_stops_in_a_removed_queue_at_a_damaged_body_and_repeats_not
     assert_eq!(next_bodies(&mut told, 2).await, ["a", "other"]);
     assert_eq!(server.json("topic show %RETRY%g")["messages"], 2);
 
-    member.stop(Duration::ZERO).await;
+    member.stop(Duration::ZERO).await.unwrap();
     server.done(RESTORE);
     assert_eq!(server.json("group missed g"), json!([]));
     server.until("group lag g --topic Orders", |ran| ran.says("total lag: 2"));

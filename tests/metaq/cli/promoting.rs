@@ -71,7 +71,7 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
         }
     }
     assert_eq!(missing, BTreeSet::new(), "of {} acknowledged", count());
-    consumer.close().await;
+    consumer.close().await.unwrap();
     client.close().await;
     for id in [1, 2] {
         group.stop_member(id);

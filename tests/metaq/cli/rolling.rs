@@ -78,6 +78,6 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
 
     let all = async || sent.lock().is_subset(&got.lock());
     eventually(all).await;
-    consumer.stop(Duration::from_secs(1)).await;
+    consumer.stop(Duration::from_secs(5)).await.unwrap();
     client.close().await;
 }

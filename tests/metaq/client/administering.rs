@@ -64,7 +64,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     );
     let again = admin.consume_directly("cg", client.id(), &sent.offset_message_id).await.unwrap();
     assert!(again.auto_commit && seen.bodies().iter().filter(|body| *body == "found").count() == 2);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 
     let queue = admin.queues("Orders").await.unwrap().remove(0);
     assert_eq!((admin.min_offset(&queue).await, admin.max_offset(&queue).await), (Ok(0), Ok(5)));

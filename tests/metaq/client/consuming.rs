@@ -34,7 +34,7 @@ async fn a_listener_gets_what_its_group_wants() {
     assert!(got.iter().any(|message| message.body.len() == 20_000 && message.size < 1000));
     let own = consumer.queues().into_iter().filter(|queue| queue.topic == "Orders");
     assert_eq!(own.count(), 4, "and those of the retry topic, which brokers make one after the other");
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     // What is finished before the end is not delivered again. The open ones count as consumed too.
     assert_eq!(lag(&client).await, 0);
     let members = client.admin().consumers("cg").await.unwrap();
@@ -69,7 +69,7 @@ async fn what_fails_comes_again_after_the_delay_that_was_chosen() {
         assert_eq!(once.message_id(), again.message_id());
         assert!(again.stored_at >= once.stored_at + Duration::from_secs(1));
     }
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 /// What fails too often, or is hopeless, ends in the dead letters, and nowhere else.
@@ -87,7 +87,7 @@ async fn hopeless_messages_end_in_the_dead_letters() {
     let bodies: BTreeSet<&[u8]> = dead.iter().map(|message| &message.body[..]).collect();
     assert_eq!(bodies, BTreeSet::from([&b"m0"[..], b"m1"]));
     assert!(dead.iter().all(|message| &*message.topic == "Orders"));
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(seen.bodies().iter().filter(|body| *body == "m0").count(), 2);
 }
 
@@ -125,7 +125,7 @@ async fn a_listener_that_takes_too_long_loses_its_message() {
         .unwrap();
     let got = seen.wait(2).await;
     assert_eq!((got[1].reconsume_times, most_seen.load(Ordering::SeqCst)), (1, 1));
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 #[tokio::test]
@@ -145,11 +145,11 @@ async fn members_share_queues_and_take_over() {
     send(&producer, "Orders", 0..40).await;
     eventually(async || seen.all().len() + heard.all().len() >= 40).await;
     assert_eq!((seen.all().len(), heard.all().len()), (20, 20));
-    first_member.stop(LIMIT).await;
+    first_member.stop(LIMIT).await.unwrap();
     eventually(async || of_topic(second_member.queues()) == 8).await;
     send(&producer, "Orders", 40..60).await;
     heard.wait(40).await;
-    second_member.stop(LIMIT).await;
+    second_member.stop(LIMIT).await.unwrap();
     assert_eq!(seen.all().len() + heard.all().len(), 60, "nothing twice");
 }
 
@@ -167,7 +167,7 @@ async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
             let builder = push(&client).broadcasting().local_offsets(directory.path());
             let consumer = builder.concurrently(seen.deciding(|_| Action::Retry)).await.unwrap();
             seen.wait(expected).await;
-            consumer.stop(LIMIT).await;
+            consumer.stop(LIMIT).await.unwrap();
             assert_eq!(seen.all().len(), expected, "no repetitions, and nobody retries: {:?}", seen.bodies());
             let file = std::fs::read_to_string(directory.path().join("cg/offsets.json")).unwrap();
             assert!(file.contains("offsetTable"), "{file}");
@@ -201,7 +201,7 @@ async fn a_new_group_begins_where_it_is_told() {
         let consumer = consumer.concurrently(seen.listener()).await.unwrap();
         seen.wait(expected.len()).await;
         assert_eq!(seen.bodies().iter().map(String::as_str).collect::<BTreeSet<_>>(), expected, "{group}");
-        consumer.stop(LIMIT).await;
+        consumer.stop(LIMIT).await.unwrap();
     }
 }
 
@@ -232,7 +232,7 @@ async fn no_more_is_held_than_flow_control_allows() {
     assert!(held().await <= 14, "a limit of 10 and one pull of 4");
     gate.add_permits(1000);
     seen.wait(100).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(lag(&client).await, 0);
 }
 
@@ -250,7 +250,7 @@ async fn a_tag_of_the_same_hash_is_passed_over() {
     let consumer = consumer.concurrently(seen.listener()).await.unwrap();
     producer.send(Message::new("Orders", "right").tag("Aa")).await.unwrap();
     seen.wait(1).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(seen.bodies(), ["right"]);
     assert_eq!(lag(&client).await, 0);
 }
@@ -296,7 +296,7 @@ async fn a_message_that_waits_for_its_turn_is_not_too_slow() {
         .await
         .unwrap();
     seen.wait(6).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     let retry = client.admin().queues("%RETRY%cg").await.unwrap().remove(0);
     assert_eq!(client.admin().max_offset(&retry).await.unwrap(), 0, "none was handed back");
     assert_eq!(lag(&client).await, 0);
@@ -316,7 +316,7 @@ async fn a_broker_that_is_away_does_not_lose_a_member_its_place() {
         let builder = push(&client).broadcasting().local_offsets(directory.path());
         let consumer = builder.concurrently(seen.listener()).await.unwrap();
         seen.wait(6).await;
-        consumer.stop(LIMIT).await;
+        consumer.stop(LIMIT).await.unwrap();
         if round == 0 {
             assert!(file().contains("broker-b"), "{}", file());
             cluster.stop_broker(1).await;
@@ -336,7 +336,7 @@ async fn calls_that_end_within_the_grace_count() {
     let stopping = tokio::spawn(consumer.stop(LIMIT));
     tokio::task::yield_now().await;
     gate.add_permits(10);
-    stopping.await.unwrap();
+    stopping.await.unwrap().unwrap();
     assert_eq!(lag(&client).await, 0);
 }
 
@@ -363,7 +363,7 @@ async fn messages_of_a_new_tag_come_at_once() {
     eventually(async || consumer.queues().iter().all(|queue| queue.topic != "Orders")).await;
     assert_eq!(seen.bodies().iter().filter(|body| *body == "b1").count(), 1, "{:?}", seen.bodies());
     assert!(consumer.subscribe("Orders", "||").await.is_err());
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 #[tokio::test]
@@ -383,7 +383,7 @@ async fn a_running_group_can_be_reset() {
     let offsets = client.admin().reset("cg", "Orders", metaq::client::ResetTo::Begin).await.unwrap();
     assert_eq!(offsets.values().copied().collect::<Vec<_>>(), [0, 0]);
     seen.wait(20).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     let mut counts = BTreeMap::new();
     seen.bodies().into_iter().for_each(|body| *counts.entry(body).or_insert(0) += 1);
     assert!(counts.values().all(|count| *count == 2), "{counts:?}");

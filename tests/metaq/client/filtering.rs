@@ -41,7 +41,7 @@ async fn a_group_gets_what_matches_and_waits_for_more() {
         (lag.total() == 0).then_some(())
     })
     .await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert!(came.try_recv().is_err(), "nothing else came");
 }
 
@@ -69,7 +69,7 @@ async fn what_cannot_be_evaluated_is_refused_at_the_start() {
         let builder = client.pull_consumer(group).subscribe_sql("Orders", expression);
         match builder.start().await {
             Ok(consumer) => {
-                consumer.close().await;
+                consumer.close().await.unwrap();
                 Ok(())
             }
             Err(error) => Err(error),

@@ -83,14 +83,14 @@ async fn a_stop_ends_whatever_is_under_way() {
     let client = cluster.client();
     let member = || client.push_consumer("cg").subscribe("Orders", "*");
     let consumer = member().concurrently(|_| async { Action::Done }).await.unwrap();
-    timeout(LIMIT, consumer.stop(LIMIT)).await.unwrap();
+    timeout(LIMIT, consumer.stop(LIMIT)).await.unwrap().unwrap();
 
     let own: Arc<Mutex<Option<PushConsumer>>> = Arc::default();
     let taken = Arc::clone(&own);
     let stops_itself = member().concurrently(move |_| {
         let consumer = taken.lock().take();
         async move {
-            consumer.expect("one message").stop(Duration::from_millis(100)).await;
+            consumer.expect("one message").stop(Duration::from_millis(100)).await.unwrap();
             Action::Done
         }
     });

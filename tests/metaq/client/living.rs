@@ -29,7 +29,7 @@ async fn two_clients_in_one_process_have_two_clusters() {
         let messages = consumer.poll(LIMIT).await.unwrap();
         assert_eq!(messages[0].body, format!("of cluster {number}").as_bytes());
         assert!(consumer.poll(Duration::from_millis(50)).await.unwrap().is_empty());
-        consumer.close().await;
+        consumer.close().await.unwrap();
         producer.close().await;
         client.close().await;
         cluster.stop().await.unwrap();
@@ -60,9 +60,9 @@ async fn nobody_takes_anothers_place_along() {
     let member = client.push_consumer("cg").subscribe("Orders", "*").concurrently(|_| async { Action::Done });
     let member = member.await.unwrap();
     let queues = client.admin().queues("Orders").await.unwrap();
-    client.pull_consumer("cg").assign(queues).start().await.unwrap().close().await;
+    client.pull_consumer("cg").assign(queues).start().await.unwrap().close().await.unwrap();
     assert!(client.admin().consumers("cg").await.unwrap().is_some(), "the member is still there");
-    member.stop(LIMIT).await;
+    member.stop(LIMIT).await.unwrap();
     assert!(client.admin().consumers("cg").await.unwrap().is_none());
 }
 
@@ -99,5 +99,5 @@ async fn a_consumer_whose_start_is_given_up_is_gone() {
     }
     // Dropped, it is as good as gone for the next one.
     drop(consumer);
-    start(0).await.unwrap().stop(LIMIT).await;
+    start(0).await.unwrap().stop(LIMIT).await.unwrap();
 }

@@ -98,6 +98,23 @@ async fn an_option_beyond_its_range_is_named() {
     }
 }
 
+#[tokio::test]
+async fn an_option_that_a_consumer_would_ignore_is_refused() {
+    let client = Client::new("127.0.0.1:1").unwrap();
+    for (option, builder) in [
+        ("suspend", push(&client).suspend(10 * MS)),
+        ("local_offsets", push(&client).local_offsets("offsets")),
+        ("max_reconsume_times", push(&client).broadcasting().max_reconsume_times(1)),
+        ("allocation", push(&client).broadcasting().allocation(Allocation::default())),
+    ] {
+        assert_names(option, builder.concurrently(|_| async { Action::Done }).await.err());
+    }
+    assert_names("allocation", pull(&client).assign(Vec::new()).allocation(Allocation::default()).start().await.err());
+    assert_names("auto_commit", client.reader().auto_commit(true).start().await.err());
+    let scheduled = pull(&client).flow_control(1, 1024).scheduled(|_, _| async { NextPull::After(MS) });
+    assert_names("flow_control", scheduled.await.err());
+}
+
 /// A broker with one queue of `Orders` that answers sends as told, and a client for it.
 async fn sent_to(
     answer: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static,
@@ -286,7 +303,7 @@ async fn so_many_calls_run_at_a_time_as_the_consumer_is_told() {
     gate.open.add_permits(2);
     eventually(async || gate.passed.load(Ordering::SeqCst) == 12).await;
     assert_eq!(gate.most.load(Ordering::SeqCst), 3);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 #[tokio::test]
@@ -303,7 +320,7 @@ async fn a_call_gets_so_many_messages_as_the_consumer_is_told() {
     });
     let consumer = consumer.await.unwrap();
     eventually(async || sizes.lock().iter().sum::<usize>() == 10).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     sizes.lock().sort_unstable();
     assert_eq!(*sizes.lock(), [2, 4, 4]);
 }
@@ -322,7 +339,7 @@ async fn a_queue_stands_still_so_long_as_the_consumer_is_told() {
     });
     let consumer = consumer.await.unwrap();
     eventually(async || calls.lock().len() > 2).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     let calls = calls.lock();
     let pauses: Vec<_> = calls.windows(2).map(|pair| pair[1] - pair[0]).collect();
     assert!(pauses.iter().all(|pause| *pause >= 150 * MS) && pauses[0] < 900 * MS, "{pauses:?}");
@@ -356,7 +373,7 @@ async fn no_more_is_held_than_each_limit_allows() {
         let consumer = consumer.concurrently(move |_| at.clone().pass()).await.unwrap();
         eventually(async || held(&client).await > 10).await;
         assert!(held(&client).await <= 14, "a limit of ten and one pull of four");
-        consumer.stop(Duration::ZERO).await;
+        consumer.stop(Duration::ZERO).await.unwrap();
     }
     let client = cluster.client();
     let consumer = pull(&client).flow_control(40, 1 << 20).start().await.unwrap();
@@ -378,11 +395,11 @@ async fn members_share_queues_as_they_are_told() {
     let consumer = push(&client).allocation(allocation.clone()).concurrently(|_| async { Action::Done });
     let consumer = consumer.await.unwrap();
     assert_eq!(of_topic(consumer.queues()), wanted);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     let poller = client.pull_consumer("pollers").subscribe("Orders", "*").allocation(allocation).start().await.unwrap();
     let positions: BTreeMap<_, _> = poller.positions().into_iter().collect();
     assert_eq!(positions.into_keys().collect::<Vec<_>>(), wanted);
-    poller.close().await;
+    poller.close().await.unwrap();
 }
 
 #[tokio::test]
@@ -398,7 +415,7 @@ async fn offsets_are_committed_only_as_told() {
         while got < 3 {
             got += consumer.poll(LIMIT).await.unwrap().len();
         }
-        consumer.close().await;
+        consumer.close().await.unwrap();
         assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), expected);
     }
 }

@@ -47,7 +47,7 @@ async fn keys_are_consumed_in_order_though_some_fail() {
     for (key, numbers) in by_key {
         assert!(numbers.is_sorted() && numbers.len() == 10, "{key}: {numbers:?}");
     }
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(lag(&client).await, 0);
 }
 
@@ -67,7 +67,25 @@ async fn a_message_over_its_limit_makes_room() {
     assert_eq!(seen.bodies(), ["m0", "m1", "m1", "m2", "m3"]);
     let dead = dead_letters(&client, 2).await;
     assert_eq!((&dead[0].body[..], &dead[1].body[..]), (&b"m1"[..], &b"m2"[..]));
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_call_that_hangs_is_cancelled_and_counts_as_failed() {
+    let (_cluster, client) = with_messages("", 1, 2).await;
+    let seen = Seen::default();
+    let heard = seen.clone();
+    let listener = move |message: Arc<Received>| {
+        heard.add(&message);
+        async move { if message.body == "m0" { std::future::pending().await } else { OrderlyAction::Done } }
+    };
+    let short = Duration::from_millis(20);
+    let builder = push(&client).consume_timeout(short).suspend(short).max_reconsume_times(1);
+    let consumer = builder.orderly(listener).await.unwrap();
+    seen.wait(3).await;
+    assert_eq!(seen.bodies(), ["m0", "m0", "m1"]);
+    assert_eq!(dead_letters(&client, 1).await[0].body, "m0");
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 /// Regression test: an orderly stop left its locks behind, and the next member waited a minute.
@@ -104,11 +122,11 @@ async fn a_stopped_member_leaves_no_locks() {
     eventually(async || of_topic(one.queues()) == 2 && of_topic(two.queues()) == 2).await;
     send(&producer, "Orders", 40..80).await;
     seen.wait(80).await;
-    one.stop(LIMIT).await;
+    one.stop(LIMIT).await.unwrap();
     eventually(async || of_topic(two.queues()) == 4).await;
     send(&producer, "Orders", 80..100).await;
     seen.wait(100).await;
-    two.stop(LIMIT).await;
+    two.stop(LIMIT).await.unwrap();
     let mut last = BTreeMap::new();
     for message in seen.all() {
         let before = last.insert(message.queue.clone(), message.offset);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::{StreamExt, pin_mut};
+use futures::StreamExt;
 use metaq::client::{ConsumeFrom, Error, Position, PullConsumer};
 
 use super::support::{lag, pull, send, with_messages};
@@ -32,11 +32,11 @@ async fn what_was_polled_before_is_consumed_and_the_rest_comes_again() {
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(4));
     assert_eq!(poll(&mut consumer, 2).await, ["m4", "m5"]);
-    consumer.close().await;
+    consumer.close().await.unwrap();
     let mut consumer = start().await;
     assert_eq!(poll(&mut consumer, 4).await, ["m6", "m7", "m8", "m9"]);
     assert_eq!(consumer.poll(Duration::from_millis(50)).await.unwrap(), []);
-    consumer.close().await;
+    consumer.close().await.unwrap();
     assert_eq!(lag(&client).await, 0);
 }
 
@@ -47,14 +47,14 @@ async fn a_stream_that_is_dropped_takes_nothing_along() {
     let start = async || pull(&client).start().await.unwrap();
     let mut consumer = start().await;
     let three = async |consumer: &mut PullConsumer| -> Vec<i64> {
-        consumer.stream().take(3).map(|message| message.offset).collect().await
+        consumer.stream().take(3).map(|message| message.unwrap().offset).collect().await
     };
     assert_eq!(three(&mut consumer).await, [0, 1, 2]);
     assert_eq!(three(&mut consumer).await, [3, 4, 5]);
     let queue = consumer.positions().remove(0).0;
     consumer.seek(&queue, Position::Begin).await.unwrap();
     assert_eq!(three(&mut consumer).await, [0, 1, 2]);
-    consumer.close().await;
+    consumer.close().await.unwrap();
     let mut consumer = start().await;
     assert_eq!(poll(&mut consumer, 3).await, ["m3", "m4", "m5"], "the group goes on behind what it was given");
 }
@@ -86,12 +86,8 @@ async fn a_reader_goes_where_it_likes() {
     assert_eq!(poll(&mut reader, 1).await, ["m5"]);
 
     reader.seek(&queue, Position::Offset(4)).await.unwrap();
-    {
-        let stream = reader.stream();
-        pin_mut!(stream);
-        let two: Vec<_> = stream.take(2).map(|message| message.offset).collect().await;
-        assert_eq!(two, [4, 5]);
-    }
+    let two: Vec<_> = reader.stream().take(2).map(|message| message.unwrap().offset).collect().await;
+    assert_eq!(two, [4, 5]);
     reader.assign(client.admin().queues("Other").await.unwrap()).await.unwrap();
     reader.seek(&reader.positions()[0].0.clone(), Position::Begin).await.unwrap();
     assert_eq!(poll(&mut reader, 1).await, ["m7"]);

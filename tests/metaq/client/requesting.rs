@@ -18,7 +18,7 @@ async fn service(client: &Client) -> (Producer, PushConsumer) {
         let replier = replier.clone();
         async move {
             let answer: Vec<u8> = request.body.iter().rev().copied().collect();
-            if request.body != b"silent" {
+            if request.body != "silent" {
                 replier.reply(&request, answer).await.unwrap();
             }
             Action::Done
@@ -47,7 +47,7 @@ async fn each_request_gets_its_own_reply() {
         assert_eq!(String::from_utf8(reply.body.to_vec()).unwrap(), body.chars().rev().collect::<String>());
         assert_eq!(&*reply.topic, "DefaultCluster_REPLY_TOPIC");
     }
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 }
 
 #[tokio::test]
@@ -63,7 +63,7 @@ async fn a_request_that_nobody_answers_ends_in_time() {
     assert_eq!(silent, RequestError::NoReply { after: limit });
     let unsent = producer.request(Message::new("Questions", ""), limit).await.unwrap_err();
     assert!(matches!(unsent, RequestError::NotSent(_)), "{unsent}");
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 
     // Who replies when nobody waits any more is told, and so is who replies to what is no request.
     let mut reader = answering.pull_consumer("looker").subscribe("Questions", "*").consume_from(ConsumeFrom::First);
@@ -117,7 +117,7 @@ async fn a_traced_message_tells_its_story() {
     assert!(matches!(calls[1], ("cg", TraceKind::Consumed { success: false, code: 4, .. })), "{calls:?}");
     assert!(matches!(calls[2], ("cg", TraceKind::Consuming { retry_times: 1, .. })), "{calls:?}");
     assert!(matches!(calls[3], ("cg", TraceKind::Consumed { success: true, code: 0, .. })), "{calls:?}");
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 
     let last = producer.send(Message::new("Orders", "c")).await.unwrap();
     client.close().await;

@@ -66,7 +66,7 @@ async fn the_task_says_when_the_next_pull_is() {
     let bodies = |range: std::ops::Range<usize>| calls.bodies()[range].join(" ");
     assert_eq!(bodies(0..9), "m0 m1 m2 m3 m2 m3 m2 m3 m4");
     assert_eq!(calls.bodies().len(), 9, "without messages it is called with none");
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(lag(&client).await, 0);
 
     // Whoever waits an hour is not called before.
@@ -75,7 +75,7 @@ async fn the_task_says_when_the_next_pull_is() {
     eventually(async || !calls.0.lock().is_empty()).await;
     send(&producer, "Orders", 5..6).await;
     let stopped = tokio::time::timeout(LIMIT, consumer.stop(LIMIT));
-    assert!(stopped.await.is_ok(), "an hour's pause must not hold up the end");
+    assert_eq!(stopped.await, Ok(Ok(())), "an hour's pause must not hold up the end");
     assert_eq!((calls.bodies(), calls.0.lock().len()), (vec![], 1));
 }
 
@@ -106,8 +106,8 @@ async fn queues_are_called_by_who_has_them() {
     assert_eq!(by_queue.len(), 4);
 
     // Who leaves hands its queues over.
-    second.stop(LIMIT).await;
+    second.stop(LIMIT).await.unwrap();
     eventually(async || first.queues().len() == 4).await;
-    first.stop(LIMIT).await;
+    first.stop(LIMIT).await.unwrap();
     assert_eq!(lag(&clients[0]).await, 0);
 }

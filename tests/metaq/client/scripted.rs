@@ -133,7 +133,7 @@ async fn a_message_that_nobody_takes_back_is_tried_again_here() {
     assert_eq!(broker.asked(request::CONSUMER_SEND_MSG_BACK).len(), 1);
     assert_eq!(broker.asked(request::SEND_MESSAGE_V2)[0].ext("b"), Some("%RETRY%cg"), "then as a message of its own");
     let commits = || broker.asked(request::UPDATE_CONSUMER_OFFSET);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(commits()[0].ext("commitOffset"), Some("1"));
     let goodbye = broker.asked(request::UNREGISTER_CLIENT);
     assert_eq!(goodbye[0].ext("consumerGroup"), Some("cg"));

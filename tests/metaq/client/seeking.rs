@@ -97,7 +97,7 @@ async fn a_push_consumer_goes_where_it_is_told_and_its_group_with_it() {
     }
     let other = MessageQueue { queue_id: 1, ..queue.clone() };
     assert!(matches!(consumer.seek(&other, Position::Begin).await, Err(Error::Invalid(_))));
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(committed().await, Some(10));
     listener.wait(&wanted).await;
 }
@@ -118,7 +118,7 @@ async fn what_ends_after_a_seek_no_longer_counts() {
         listener.wait(&wanted).await;
         // They fail now, and are not handed back; those that came again are done.
         listener.gate.add_permits(10);
-        consumer.stop(LIMIT).await;
+        consumer.stop(LIMIT).await.unwrap();
         assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(10), "{to:?}");
         let retry = client.admin().queues("%RETRY%cg").await.unwrap().remove(0);
         assert_eq!(client.admin().max_offset(&retry).await.unwrap(), 0, "{to:?}: none came to the retry topic");
@@ -149,7 +149,7 @@ async fn a_queue_in_order_goes_on_elsewhere_once_its_call_is_over() {
     listener.gate.add_permits(1);
     eventually(async || listener.offsets().len() == 3).await;
     assert_eq!(listener.offsets(), [0, 8, 9]);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(10));
 }
 
@@ -170,7 +170,7 @@ async fn a_paused_consumer_stays_paused_wherever_it_goes() {
     assert_eq!(listener.offsets().len(), 10);
     consumer.resume();
     eventually(async || listener.offsets().len() == 12).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
 
     let mut poller = client.pull_consumer("pollers").subscribe("Orders", "*").start().await.unwrap();
     poller.pause(std::slice::from_ref(&queue));
@@ -178,7 +178,7 @@ async fn a_paused_consumer_stays_paused_wherever_it_goes() {
     assert_eq!(poller.poll(Duration::from_millis(100)).await.unwrap(), []);
     poller.resume(std::slice::from_ref(&queue));
     assert_eq!(poller.poll(LIMIT).await.unwrap()[0].offset, 9);
-    poller.close().await;
+    poller.close().await.unwrap();
 }
 
 #[tokio::test]
@@ -197,6 +197,6 @@ async fn pulls_on_a_schedule_go_on_elsewhere() {
     consumer.seek(&queue, Position::Offset(6)).await.unwrap();
     let all = seen.wait(14).await;
     assert_eq!(all[10..].iter().map(|message| message.offset).collect::<Vec<_>>(), [6, 7, 8, 9]);
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(10));
 }

@@ -69,7 +69,7 @@ async fn a_message_leaves_spans_on_its_way() {
     };
     let consumer = consumer.concurrently(listener).await.unwrap();
     eventually(async || *consumed.lock() == 1).await;
-    consumer.stop(LIMIT).await;
+    consumer.stop(LIMIT).await.unwrap();
     for wanted in [
         r#"send group="pg" topic="Orders" messages=1: request code=310 address="127.0.0.1:"#,
         r#"rebalance group="cg": request code="#,

@@ -526,6 +526,6 @@ async fn consumers_go_on_at_a_slave_and_come_back() {
     cluster.wait_members(&[0, 1]).await;
     at_master.send("Orders", "5", &[]).await;
     assert_eq!(poll(6).await, ["0", "1", "2", "3", "4", "5"]);
-    consumer.close().await;
+    consumer.close().await.unwrap();
     client.close().await;
 }

@@ -1,7 +1,7 @@
 //! What servers tell their operators about their own protection.
 
 use metaq::Embedded;
-use metaq::env::{Credentials, real};
+use metaq::env::Credentials;
 use metaq::proto::remoting::{Command, request};
 use rcgen::{CertificateParams, KeyPair};
 use serde_json::{Value, json};

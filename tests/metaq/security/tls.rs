@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::Embedded;
-use metaq::client::{Client, ClientOptions, ConsumeFrom, Message, TlsOptions};
-use metaq::env::{Credentials, real};
+use metaq::client::{Client, ClientOptions, ConnectionFailure, ConsumeFrom, Error, Message, TlsOptions};
+use metaq::env::Credentials;
 use metaq::proto::remoting::{Command, Serialization, frame, response};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
@@ -79,6 +79,19 @@ async fn each_mode_serves_what_it_says() {
         assert!(reach(&cluster, Some(TlsOptions::new())).await.is_err(), "a self-signed certificate is not trusted");
         cluster.stop().await.unwrap();
     }
+}
+
+#[tokio::test]
+async fn a_consumer_that_does_not_trust_the_certificate_fails_to_start() {
+    let (cluster, data) = start("tls.server.mode=enforcing").await;
+    let options = ClientOptions::new().tls(TlsOptions::new().ca_file(Authority::new(data.path(), "other").file));
+    let client = Client::with_options(cluster.nameserver(), options).unwrap();
+    let start = async |group: &str| client.pull_consumer(group).subscribe(group, "*").start().await.unwrap_err();
+    // The second one shares the connection attempt of the first.
+    for error in <[Error; 2]>::from(futures::future::join(start("first"), start("second")).await) {
+        assert!(matches!(error, Error::NoNameServer { failure: Some(ConnectionFailure::Certificate), .. }), "{error}");
+    }
+    cluster.stop().await.unwrap();
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{Either, pending, select};
-use futures::{FutureExt, StreamExt};
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use metaq::client::{
     Action, Client, ConsumeFrom, Error, NextPull, OrderlyAction, PullConsumer, PushConsumer, Received,
     ScheduledConsumer,
@@ -142,9 +142,10 @@ async fn run(
         };
         select(first.boxed(), world.sleep(Duration::from_millis(timing.below(longest))).boxed()).await;
     }
+    // A stop amid faults may leave offsets uncommitted. The audit judges the repeats that follow.
     match start(&world, node, &client, random, listening).await {
-        Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
-        Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
+        Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).map(drop).await,
+        Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).map(drop).await,
         Ok(Running::Polling(consumer)) => poll(&world, node, consumer, timing, asked_to_stop).await,
         Err(error) => world.violated(Violation::new("a member starts", error.to_string())),
     }
@@ -199,7 +200,7 @@ async fn poll(
         let timeout = world.sleep(Duration::from_millis(random.below(2_000)));
         let asking = match random.chance(500) {
             true => consumer.poll(Duration::from_secs(1)).map(Result::unwrap_or_default).boxed(),
-            false => consumer.stream().take(1).collect().boxed(),
+            false => consumer.stream().take(1).try_collect::<Vec<_>>().map(Result::unwrap_or_default).boxed(),
         };
         let Either::Left((messages, _)) = select(asking, timeout).await else { continue };
         for message in messages {
@@ -211,7 +212,7 @@ async fn poll(
             let _ = consumer.commit().await;
         }
     }
-    consumer.close().await;
+    let _ = consumer.close().await;
 }
 
 /// Records that the group has consumed a message.

@@ -131,7 +131,7 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
             last_message_at = now;
         }
     }
-    reader.close().await;
+    reader.close().await?;
     Ok(read)
 }
 

@@ -138,7 +138,8 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         tell!("warning: the group still has lag after {} s", args.settle);
     }
     for (consumer, client) in consumers {
-        consumer.stop(GRACE).await;
+        // The history has each failed commit, and the audit judges it.
+        let _ = consumer.stop(GRACE).await;
         client.close().await;
     }
     if args.record_only {

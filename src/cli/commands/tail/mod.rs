@@ -136,9 +136,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
         drop(consumer);
         return Ok(());
     }
-    // Commit explicitly, because `close` reports no failure.
-    let committed = consumer.commit().await;
-    consumer.close().await;
+    let committed = consumer.close().await.map_err(|error| error.cause);
     outcome?;
     committed.context("the offsets were not saved, so the group may get these messages again")
 }
