@@ -102,6 +102,8 @@ fn answer(criterion: &mut Criterion) {
         region: Some("DefaultRegion".into()),
         trace_on: Some(true),
         batch_uniq_id: None,
+        is_duplicate: None,
+        takes_turns: None,
         recall_handle: None,
     };
     let mut out = Vec::with_capacity(1024);

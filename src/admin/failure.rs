@@ -110,6 +110,7 @@ fn client_kind(error: &Error) -> Kind {
         | Error::Unreachable { .. }
         | Error::TimedOut { .. }
         | Error::Disconnected { .. }
+        | Error::Unconfirmed { .. }
         | Error::Busy { .. } => Kind::Unreachable,
         _ if error.reason() == Some(Reason::OutcomeUnknown) => Kind::Unreachable,
         _ => Kind::Refused,
@@ -158,6 +159,7 @@ fn client_hint(error: &Error) -> Option<&'static str> {
         Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
             Some("`metaq cluster health` shows which brokers respond, and slow disks")
         }
+        Error::Unconfirmed { .. } => Some("`metaq cluster health` shows slow disks and missing slaves"),
         Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
         Error::Refused { code, .. } => refusal_hint(*code, error.reason()),
         _ => None,

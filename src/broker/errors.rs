@@ -72,7 +72,7 @@ pub enum BrokerError {
     TimerIllegal { delay_ms_max: i64 },
     #[error("too many recalls of messages due in the same second, the limit is {limit}")]
     TimerRecallsFull { limit: u32 },
-    #[error("recall failed, operation is forbidden")]
+    #[error("recall failed, operation is forbidden: recallMessageEnable is false")]
     RecallDisabled,
     #[error("recall failed, broker service not available")]
     RecallOnSlave,
@@ -124,6 +124,8 @@ pub enum BrokerError {
     TransactionEndedBefore { id: String },
     #[error("the immunity time of transaction {id} is over: only a back-check can end it now")]
     TransactionImmune { id: String },
+    #[error("the transaction {id} has to wait until an earlier one with its key is decided")]
+    TransactionWaits { id: String },
     #[error("the half message has no destination topic and queue")]
     HalfWithoutDestination,
     #[error("cannot resume: the half message's transaction is still open, or it has none")]
@@ -356,6 +358,7 @@ impl BrokerError {
             | NotOnThisSlave { .. }
             | BucketBusy { .. }
             | ResetNotConfirmed { .. }
+            | TransactionWaits { .. }
             | NotSyncedYet => code::SYSTEM_BUSY,
             TransactionEnded { .. }
             | TransactionEndedBefore { .. }
@@ -421,6 +424,13 @@ impl BrokerError {
             BrokerError::OutcomeUnknown { .. } => Some(Reason::OutcomeUnknown),
             BrokerError::BucketBusy { .. } => Some(Reason::BucketBusy),
             BrokerError::NotConfirmed => Some(Reason::NotConfirmed),
+            BrokerError::TransactionWaits { .. } => Some(Reason::TransactionWaits),
+            BrokerError::TransactionEnded { .. } => Some(Reason::TransactionDecided),
+            BrokerError::TransactionEndedBefore { .. } => Some(Reason::DecisionForgotten),
+            BrokerError::NoHalfMessage
+            | BrokerError::HalfOfOtherGroup
+            | BrokerError::HalfOffset
+            | BrokerError::HalfOfOtherTransaction { .. } => Some(Reason::NoHalfMessage),
             _ => None,
         }
     }

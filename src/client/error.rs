@@ -2,6 +2,7 @@
 
 use std::io;
 
+use super::producer::Durability;
 use crate::net::tls::{is_about_certificate, is_about_handshake};
 use crate::proto::remoting::{Reason, response};
 
@@ -82,6 +83,24 @@ pub enum Error {
         /// The server's error text. Its wording may change.
         remark: String,
     },
+    /// The broker has the message in its log, but has not confirmed its fsync or replication. It may reach consumers, or
+    /// be lost. [`SendError::unconfirmed`](super::SendError::unconfirmed) says where it is.
+    #[error("{address} has not confirmed the message: {durability}")]
+    Unconfirmed {
+        /// The broker.
+        address: String,
+        /// What is missing.
+        durability: Durability,
+    },
+    /// [`Admin::create_topic`](super::Admin::create_topic) has found the topic with another number of queues, and has
+    /// changed nothing.
+    #[error("topic `{topic}` already exists, with {queues} queues")]
+    TopicExists {
+        /// The topic.
+        topic: String,
+        /// Its write queues at a broker where their number differs.
+        queues: i32,
+    },
     /// The response cannot be decoded.
     #[error("malformed response from {address}: {what}")]
     Malformed {
@@ -134,7 +153,11 @@ impl Error {
     /// Whether a retry may succeed, later or on another server.
     pub fn retryable(&self) -> bool {
         match self {
-            Error::Invalid(_) | Error::Malformed { .. } | Error::File(_) | Error::Closed => false,
+            Error::Invalid(_)
+            | Error::TopicExists { .. }
+            | Error::Malformed { .. }
+            | Error::File(_)
+            | Error::Closed => false,
             Error::Refused { code, .. } => RETRYABLE_CODES.contains(code),
             Error::NoRoute { .. }
             | Error::NoNameServer { .. }
@@ -142,13 +165,17 @@ impl Error {
             | Error::Unreachable { .. }
             | Error::TimedOut { .. }
             | Error::Disconnected { .. }
+            | Error::Unconfirmed { .. }
             | Error::Busy { .. } => true,
         }
     }
 
     /// Whether the server may have executed the request despite the error.
     pub fn outcome_unknown(&self) -> bool {
-        matches!(self, Error::TimedOut { .. } | Error::Disconnected { .. } | Error::Malformed { .. })
+        matches!(
+            self,
+            Error::TimedOut { .. } | Error::Disconnected { .. } | Error::Unconfirmed { .. } | Error::Malformed { .. }
+        )
     }
 
     /// The response code of a refusal.

@@ -17,6 +17,9 @@ use crate::proto::message::sys_flag::Compression;
 use crate::proto::message::{BodyCrc, Parsed, RecordView, ids, parse, properties};
 use crate::proto::remoting::requests::PushReplyMessage;
 
+/// The longest id that an application can choose, in bytes.
+const ID_BYTES_MAX: usize = 128;
+
 /// A message to be sent.
 ///
 /// ```
@@ -31,14 +34,23 @@ pub struct Message {
     pub(super) body: Bytes,
     pub(super) properties: BTreeMap<String, String>,
     pub(super) flag: i32,
-    /// The id of the message that this one delivers again. Without it, the producer generates an id.
-    pub(super) kept_id: Option<Box<str>>,
+    /// The id that the application has chosen. Without it, the producer generates one.
+    pub(super) id: Option<Box<str>>,
+    /// A key with a space, for which the message is refused. Brokers would take it for two keys.
+    split_key: Option<Box<str>>,
 }
 
 impl Message {
     /// Creates a message for `topic`.
     pub fn new(topic: impl Into<String>, body: impl Into<Bytes>) -> Message {
-        Message { topic: topic.into(), body: body.into(), properties: BTreeMap::new(), flag: 0, kept_id: None }
+        Message {
+            topic: topic.into(),
+            body: body.into(),
+            properties: BTreeMap::new(),
+            flag: 0,
+            id: None,
+            split_key: None,
+        }
     }
 
     /// Replaces the body.
@@ -51,9 +63,12 @@ impl Message {
         self.property(properties::TAGS, tag)
     }
 
-    /// Adds a key by which the message can be queried. A key must not contain spaces. Keys do not select the queue: see
-    /// [`Producer::send_ordered`](super::Producer::send_ordered).
+    /// Adds a key by which the message can be queried. A send refuses a key that contains a space. Keys do not select
+    /// the queue: see [`Producer::send_ordered`](super::Producer::send_ordered).
     pub fn key(mut self, key: impl AsRef<str>) -> Message {
+        if key.as_ref().contains(' ') {
+            self.split_key = Some(key.as_ref().into());
+        }
         let keys = self.properties.entry(properties::KEYS.to_owned()).or_default();
         if !keys.is_empty() {
             keys.push(' ');
@@ -103,12 +118,14 @@ impl Message {
         self
     }
 
-    /// Gives a copy of a message the id of its original. Use it only for a retry topic: any other topic could drop the
-    /// copy as a duplicate.
-    #[cfg(feature = "operations")]
-    pub(crate) fn keep_id(self, id: String) -> Message {
-        debug_assert!(crate::proto::message::names::is_retry_topic(&self.topic));
-        Message { kept_id: Some(id.into()), ..self }
+    /// Chooses the message's id, such as `order-17-paid`, in place of a generated one. It has 1 to 128 bytes, and no
+    /// white space, commas or control characters.
+    ///
+    /// A topic with a de-duplication window stores each id once, so any process can repeat the send, also after a crash.
+    /// [`Sent::is_duplicate`](super::Sent::is_duplicate) tells of a repeat. The broker compares only the id: a
+    /// different message with the same id is dropped too. Without a window, each send stores a copy with this id.
+    pub fn id(self, id: impl Into<String>) -> Message {
+        Message { id: Some(id.into().into()), ..self }
     }
 
     /// The topic.
@@ -139,10 +156,22 @@ impl Message {
         if self.body.len() > body_max {
             return invalid(format!("the message's body has {} bytes, more than {body_max}", self.body.len()));
         }
-        let mut len = properties::UNIQ_KEY.len() + 64;
+        if let Some(key) = &self.split_key {
+            return invalid(format!("the key `{key}` contains a space, which separates keys"));
+        }
+        // A copy for a retry topic keeps the id of its original, whichever client has made that.
+        if let Some(id) = &self.id
+            && !is_valid_id(id)
+            && !(names::is_retry_topic(&self.topic) && properties::is_writable(id))
+        {
+            return invalid(format!(
+                "the id {id:?} needs 1 to {ID_BYTES_MAX} bytes, without white space, commas or control characters"
+            ));
+        }
+        let mut len = properties::UNIQ_KEY.len() + self.id.as_ref().map_or(64, |id| id.len() + 2);
         for (name, value) in &self.properties {
             if name == properties::UNIQ_KEY {
-                return invalid("the producer sets a message's unique key, the application must not".into());
+                return invalid("a message's id is set with `Message::id`, not as the property `UNIQ_KEY`".into());
             }
             if !properties::is_writable(name) || !properties::is_writable(value) {
                 return invalid(format!("the property `{name}` or its value is empty or contains U+0001 or U+0002"));
@@ -154,6 +183,12 @@ impl Message {
         }
         Ok(())
     }
+}
+
+/// Spaces separate the parts of a recall handle, and commas the ids in a trace.
+fn is_valid_id(id: &str) -> bool {
+    (1..=ID_BYTES_MAX).contains(&id.len())
+        && !id.contains(|it: char| it.is_whitespace() || it.is_control() || it == ',')
 }
 
 /// A message as a consumer receives it.

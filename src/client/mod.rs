@@ -105,7 +105,7 @@ pub use message::{Message, Received};
 pub use options::{ClientOptions, TlsOptions};
 pub use producer::{
     Attempt, AutoBatch, Durability, LocalTransaction, Producer, ProducerBuilder, RequestError, SendError, Sent,
-    Transacted, TransactionProducer,
+    Transacted, TransactionError, TransactionProducer,
 };
 pub use recorder::Recorder;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};

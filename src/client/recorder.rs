@@ -12,7 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::error::Error;
 use super::message::{Message, Received};
-use super::producer::{Durability, SendError, Sent};
+use super::producer::{SendError, Sent};
 use super::{Client, MessageQueue};
 use crate::audit::file::{Block, Consumer, Entry, FILE_LEN_MAX, Zero, encode};
 use crate::audit::history::{Event, Place, Queue};
@@ -380,8 +380,8 @@ fn unknown(messages: Vec<(u64, Promise)>) -> impl Iterator<Item = Event> {
 
 fn success_event((number, promise): (u64, Promise), sent: &Sent) -> Event {
     match promise {
-        // The fsync or replication did not complete, so the message may still be lost.
-        _ if sent.durability != Durability::AsAsked => Event::Unknown(number),
+        // The place may be that of another call's message, which has another number.
+        _ if sent.is_duplicate && sent.failed_attempts.is_empty() => Event::Unknown(number),
         Promise::Stored => Event::Acknowledged(number, (queue_of(&sent.queue), sent.offset.max(0) as u64)),
         Promise::Later(delay) => Event::Scheduled(number, delay),
         Promise::Nothing => Event::Unknown(number),

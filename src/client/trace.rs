@@ -139,7 +139,7 @@ impl Shared {
     /// Completes the trace of a send with its result.
     pub fn trace_sent(&self, sending: Sending, result: &Result<Vec<Sent>, SendError>) {
         let Some(tracer) = self.tracer.get() else { return };
-        let first = result.as_ref().ok().and_then(|sent| sent.first());
+        let first = result.as_ref().unwrap_or_else(|error| &error.unconfirmed).first();
         let region = match first {
             // The broker has turned tracing off in its response.
             Some(Sent { trace_region: None, .. }) => return,
@@ -161,7 +161,7 @@ impl Shared {
                 took_ms: self.env.clock.monotonic().saturating_sub(sending.began).as_millis() as i64,
                 message_type: sending.message_type,
                 offset_message_id: first.map(|sent| sent.offset_message_id.clone()).unwrap_or_default(),
-                success: first.is_some(),
+                success: result.is_ok(),
                 client_host: self.env.net.own_address().to_string(),
             },
         });

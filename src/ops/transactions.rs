@@ -20,6 +20,23 @@ pub(crate) struct End {
     pub from_check: bool,
 }
 
+impl End {
+    fn half(&self) -> Result<Place, BrokerError> {
+        let offset = u64::try_from(self.queue_offset).map_err(|_| BrokerError::HalfOffset)?;
+        let position = u64::try_from(self.commit_log_offset).map_err(|_| BrokerError::NoHalfMessage)?;
+        Ok(Place { offset: QueueOffset(offset), position: PhysicalOffset(position) })
+    }
+}
+
+/// Succeeds if the transaction that `end` names is open, and no earlier one with its order key is.
+pub(crate) async fn ask_turn(node: &Node, checker: &TransactionHandle, end: End) -> Result<(), BrokerError> {
+    if node.role.is_slave() {
+        return Err(BrokerError::TransactionOnSlave);
+    }
+    let half = end.half()?;
+    checker.request(TransactionRequest::Turn { half, group: end.producer_group, id: end.id }).await
+}
+
 /// Commits or rolls back a transaction. The first decision that is stored is final.
 pub(crate) async fn end(
     node: &Node,
@@ -36,9 +53,7 @@ pub(crate) async fn end(
         }
         return Ok(());
     };
-    let offset = u64::try_from(end.queue_offset).map_err(|_| BrokerError::HalfOffset)?;
-    let position = u64::try_from(end.commit_log_offset).map_err(|_| BrokerError::NoHalfMessage)?;
-    let half = Place { offset: QueueOffset(offset), position: PhysicalOffset(position) };
+    let half = end.half()?;
     let group = end.producer_group;
     let id = end.id;
     let from_check = end.from_check;

@@ -14,7 +14,15 @@ pub(crate) fn reason_of_remark(code: i32, remark: &str) -> Option<Reason> {
         response::SYSTEM_ERROR if remark.contains("does not support consumer to filter message by SQL92") => {
             Some(Reason::SqlFilterDisabled)
         }
-        // Release 0.7.0 sends every reason but this one.
+        response::SYSTEM_ERROR if remark.contains("Find prepared transaction message failed") => {
+            Some(Reason::NoHalfMessage)
+        }
+        // Release 0.7.0 sends every reason but the one above, and these.
+        response::SYSTEM_ERROR if remark.contains("half message does not belong") => Some(Reason::NoHalfMessage),
+        response::ILLEGAL_OPERATION if remark.contains("has already ended: the first decision") => {
+            Some(Reason::DecisionForgotten)
+        }
+        response::ILLEGAL_OPERATION if remark.contains("the first decision stands") => Some(Reason::TransactionDecided),
         response::SYSTEM_ERROR if remark.starts_with("store failed") && remark.contains("may or may not") => {
             Some(Reason::OutcomeUnknown)
         }

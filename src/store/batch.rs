@@ -39,7 +39,7 @@ pub struct AppendItem {
     pub tags_code: TagsCode,
     /// Adjacent items with the same id are stored atomically.
     pub group: GroupId,
-    /// The key for deduplication. Without one, a retried send is stored again.
+    /// The key for deduplication. Without one, a retried send is stored again. A rollback has that of its half message.
     pub unique: Option<UniqueSend>,
     /// The message's [`key_hashes`](super::key_hashes) for the index. With `None`, the index reads the keys from the
     /// log.

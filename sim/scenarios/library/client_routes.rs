@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::client::{Client, Message};
+use metaq::client::{Client, Message, TopicConfig};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use crate::bounds::Bounds;
@@ -73,7 +73,7 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     let sending = produce(&world, &cluster, "producer", 90, Duration::from_secs(2));
     world.sleep(Duration::from_millis(random.below(10_000))).await;
     let queues = QUEUES + random.between(1, 4) as u32;
-    client(&cluster).admin().create_topic(TOPIC, queues as i32).await.map_err(failed)?;
+    client(&cluster).admin().put_topic(&TopicConfig::new(TOPIC, queues as i32, 6)).await.map_err(failed)?;
     // Slaves have a change within a second or two.
     world.sleep(Duration::from_millis(random.between(2_000, 15_000))).await;
     world.step(GROWN);

@@ -99,6 +99,7 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
         twice: 200,
         contradict: *random.pick(&[0, 200]),
         library: false,
+        keys: 0,
     };
     let database = Database::default();
     let sellers: Vec<Seller> =

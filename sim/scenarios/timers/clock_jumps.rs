@@ -49,8 +49,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let bounds = Bounds::of(&plan);
     let mut random = world.random("jumps");
-    let habits =
-        Habits { count: 30, pace_ms: 400, never: 50, silent: 300, twice: 100, contradict: 100, library: false };
+    let habits = Habits {
+        count: 30,
+        pace_ms: 400,
+        never: 50,
+        silent: 300,
+        twice: 100,
+        contradict: 100,
+        library: false,
+        keys: 0,
+    };
     let database = Database::default();
     let seller = Seller::new(&cluster, "seller", &database, habits);
     seller.run(habits.count);

@@ -53,6 +53,24 @@ pub const LIBRARY: Scenario = Scenario {
     ..TRANSACTIONS
 };
 
+/// The library's transactions with order keys.
+pub const ORDERED: Scenario = Scenario {
+    name: "client_ordered_transactions",
+    mark: "a transaction waited for an earlier one of its key",
+    story: "two of the library's producers share three keys while they, the broker and links fail; each key's messages are \
+            published in the order of their local transactions",
+    draft: |d| {
+        // A transaction that is given up frees its key, and a key stays in its queue only at a single broker.
+        settings(d, SyncFlush).brokers(1..=1).set("transactionCheckMax", 1_000);
+        d.draw("deduplicationWindowMs", &[0, 60_000]);
+        failures(d);
+    },
+    play: |world, plan| {
+        let habits = Habits { library: true, keys: 3, ..unruly(&world) };
+        play(world, plan, habits, Strictness::Outcomes).boxed_local()
+    },
+};
+
 /// Power cuts between a committed message and the op that closes its half message.
 pub const CUT: Scenario = Scenario {
     name: "transactions_cut",
@@ -142,7 +160,8 @@ pub const SWARM: Scenario = Scenario {
     },
     play: |world, plan| {
         let library = world.random("plan").chance(300);
-        let habits = Habits { count: 60, pace_ms: 800, never: 30, silent: 300, twice: 200, contradict: 100, library };
+        let habits =
+            Habits { count: 60, pace_ms: 800, never: 30, silent: 300, twice: 200, contradict: 100, library, keys: 0 };
         play(world, plan, habits, Strictness::Outcomes).boxed_local()
     },
 };
@@ -158,7 +177,16 @@ fn unruly(world: &World) -> Habits {
     let mut random = world.random("plan");
     let count = *random.pick(&[30, 50]);
     let silent = *random.pick(&[100, 400]);
-    Habits { count, pace_ms: 2_000 * SECONDS / count, never: 50, silent, twice: 200, contradict: 200, library: false }
+    Habits {
+        count,
+        pace_ms: 2_000 * SECONDS / count,
+        never: 50,
+        silent,
+        twice: 200,
+        contradict: 200,
+        library: false,
+        keys: 0,
+    }
 }
 
 fn failures(d: &mut Draft) {

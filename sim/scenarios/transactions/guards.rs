@@ -168,9 +168,14 @@ impl Script {
 
     /// A producer rolls back with a one-way request, and at once sends the same message again. Either may be stored first.
     async fn send_after_a_rollback_is_committed(&mut self) -> Verdict {
-        // De-duplication takes the second send for a retry of the first.
+        // De-duplication takes the second send for a retry of the first, until the rollback is stored.
         if self.cluster.config.deduplication_window_ms > 0 {
-            return self.step("rolled back").await;
+            let first = self.prepare(None).await?;
+            self.expect("a rollback", first.end(ROLLBACK), SUCCESS).await?;
+            self.step("rolled back").await?;
+            let second = self.prepare_as(first.message, None).await?;
+            self.expect("a commit of the next send", second.end(COMMIT), SUCCESS).await?;
+            return self.has_commits(&second, 1);
         }
         for is_late in [false, false, true] {
             let first = self.prepare(None).await?;

@@ -20,6 +20,7 @@ pub const SUBJECT: Subject = Subject {
         (decisions::GROUP_GONE, 2),
         (decisions::SHARED_GROUP, 2),
         (decisions::LIBRARY, 3),
+        (decisions::ORDERED, 3),
         (decisions::SWARM, 5),
         (guards::GUARDS, 5),
         (guards::PATIENCE, 4),

@@ -12,6 +12,7 @@ use metaq::proto::remoting::{Command, request};
 
 use super::account::Account;
 use super::back_checks::Schedule;
+use super::client_transactions::keys_keep_their_order;
 use super::on_disk::{LogReader, saved_progress, watch_acknowledgements, watch_progress};
 use crate::bounds::Bounds;
 use crate::checkers::{Promises, Violation, transactions_as_decided};
@@ -101,6 +102,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     cluster.find_all().await;
     find_given_up(&cluster).await?;
     member.stop(&world).await;
+    keys_keep_their_order(&world.history().events(), habits.keys)?;
     let history = world.history().timed();
     let all_heard = matches!(strictness, Strictness::AllHeard | Strictness::SendersStay);
     let losses = if plan.is_sync_flush() { Vec::new() } else { losses(&cluster) };

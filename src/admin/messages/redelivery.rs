@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::resend::{Placement, Placements, copy_of};
 use super::rounds::Rounds;
 use crate::admin::{Cluster, Failure};
-use crate::client::{Durability, Error, Message, MessageQueue, Producer, Received};
+use crate::client::{Error, Message, MessageQueue, Producer, Received};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
@@ -84,7 +84,7 @@ impl<'a> Redelivery<'a> {
     /// Adds a copy with the original's message id for the consumer group's retry topic, as a retry has it. The repeated
     /// id is safe, because brokers do not de-duplicate sends to a retry topic.
     pub(in crate::admin) async fn add_as_retry(&mut self, message: Received, at: StoredAt) {
-        self.add_for_retry_topic(self.copy_for_group(&message).keep_id(message.message_id()), message, at).await;
+        self.add_for_retry_topic(self.copy_for_group(&message).id(message.message_id()), message, at).await;
     }
 
     /// Whether the round has to be sent before another copy is added.
@@ -160,11 +160,11 @@ async fn send_in_order(producer: &Producer, series: Vec<(usize, Unsent)>) -> Vec
             None => placement.send(producer, copy).await,
         };
         let error = match sent {
-            Ok(sent) if sent.durability == Durability::AsAsked => {
+            Ok(_) => {
                 results.push((number, Ok(original)));
                 continue;
             }
-            Ok(_) => anyhow::Error::from(unconfirmed()),
+            Err(error) if !error.unconfirmed.is_empty() => anyhow::Error::from(unconfirmed()),
             Err(error) => error.into(),
         };
         results.push((number, Err(error.context(format!("at {}", original.message_id())))));

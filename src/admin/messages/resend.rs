@@ -149,8 +149,7 @@ pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<re
         let producer =
             cluster.client.producer("metaq-resend").body_max(BODY_MAX).timeout(Duration::from_secs(5)).start()?;
         let placement = Placements::default().of(&cluster, &topic, &message).await;
-        let sent = placement.send(&producer, copy_of(&message, &topic)).await?;
-        let sent = SentMessage::from(sent);
+        let sent = SentMessage::of(placement.send(&producer, copy_of(&message, &topic)).await)?;
         sent.check_durability()?;
         let SentMessage { topic, broker, queue, offset, id, .. } = sent;
         Ok(Some(Resent { topic, broker, queue, offset, id }))

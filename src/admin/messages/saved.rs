@@ -156,6 +156,9 @@ impl Content {
     pub(crate) fn fill(self, template: &Message) -> Message {
         let message = template.clone().with_body(self.body).flag(self.flag);
         let message = self.properties.into_iter().fold(message, |message, (name, value)| message.property(name, value));
-        self.keys.into_iter().fold(self.tag.into_iter().fold(message, Message::tag), Message::key)
+        self.keys
+            .iter()
+            .flat_map(|key| key.split(' '))
+            .fold(self.tag.into_iter().fold(message, Message::tag), Message::key)
     }
 }

@@ -14,7 +14,7 @@ use super::saved::Content;
 use crate::admin::text::{TIME_DIGITS_MIN, When, duration_of, time_meant_by, words};
 use crate::admin::topics::order;
 use crate::admin::{Cluster, Failure, note, record};
-use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError, Sent};
+use crate::client::{CompressionType, Durability, Error, Message, MessageQueue, Producer, SendError, Sent};
 use crate::proto::grpc::inbound::queue_of_group;
 use crate::proto::message::hash::java_hash;
 use crate::proto::message::properties::{LITE_TOPIC, SHARDING_KEY};
@@ -99,9 +99,17 @@ record! {
     durability: &'static str, "";
 }
 
-impl From<Sent> for SentMessage {
-    fn from(sent: Sent) -> SentMessage {
-        SentMessage {
+impl SentMessage {
+    /// The result of a send that the broker has stored, with or without SEND_OK.
+    pub(crate) fn of(result: Result<Sent, SendError>) -> Result<SentMessage, SendError> {
+        let (sent, durability) = match result {
+            Ok(sent) => (sent, STORED),
+            Err(SendError { error: Error::Unconfirmed { durability, .. }, mut unconfirmed, .. }) => {
+                (unconfirmed.swap_remove(0), shortfall(durability))
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(SentMessage {
             topic: sent.queue.topic,
             broker: sent.queue.broker_name,
             queue: sent.queue.queue_id,
@@ -109,13 +117,11 @@ impl From<Sent> for SentMessage {
             id: sent.message_id,
             offset_id: sent.offset_message_id,
             recall_handle: sent.recall_handle,
-            durability: durability(sent.durability),
-        }
+            durability,
+        })
     }
-}
 
-impl SentMessage {
-    /// Fails unless the send got SEND_OK. The client library returns every other status as a success too.
+    /// Fails unless the send got SEND_OK.
     pub(crate) fn check_durability(&self) -> Result<()> {
         let SentMessage { broker, queue, offset, id, durability, .. } = self;
         if *durability == STORED {
@@ -330,9 +336,9 @@ impl<'a> Sender<'a> {
             (None, None) => self.producer.send(message).await,
         };
         if let Some(has_failed) = &mut has_failed {
-            **has_failed = !sent.as_ref().is_ok_and(|sent| sent.durability == Durability::AsAsked);
+            **has_failed = sent.is_err();
         }
-        Ok(sent?.into())
+        Ok(SentMessage::of(sent)?)
     }
 
     fn warn_of_spaces(&self, key: &str) {
@@ -348,9 +354,8 @@ impl<'a> Sender<'a> {
     pub async fn explained(&self, error: anyhow::Error) -> anyhow::Error {
         let cluster = self.cluster;
         let topic = &self.args.topic;
-        let no_route = error
-            .downcast_ref::<SendError>()
-            .is_some_and(|error| matches!(error.error, crate::client::Error::NoRoute { .. }));
+        let no_route =
+            error.downcast_ref::<SendError>().is_some_and(|error| matches!(error.error, Error::NoRoute { .. }));
         if no_route {
             return match cluster.admin.route(topic).await {
                 Ok(route) if !route.broker_datas.iter().any(|broker| broker.broker_addrs.contains_key(&0)) => {
@@ -380,7 +385,7 @@ fn template(args: &SendMessages, bodies_have_keys: bool) -> Result<Message> {
         message = message.tag(tag);
     }
     for key in &args.keys {
-        message = message.key(key);
+        message = key.split(' ').fold(message, Message::key);
     }
     for property in &args.properties {
         let Some((name, value)) = property.split_once('=').filter(|(name, _)| !name.is_empty()) else {
@@ -399,9 +404,8 @@ fn template(args: &SendMessages, bodies_have_keys: bool) -> Result<Message> {
     Ok(message)
 }
 
-fn durability(durability: Durability) -> &'static str {
+fn shortfall(durability: Durability) -> &'static str {
     match durability {
-        Durability::AsAsked => STORED,
         Durability::NotFlushed => NOT_FLUSHED,
         Durability::NotReplicated => NOT_REPLICATED,
         Durability::NoReplica => "stored, no replica there",

@@ -14,12 +14,11 @@ pub(crate) use subscriptions::{Action, Changed, Contact, Names, Reader, Subscrip
 use super::BrokerError;
 use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+pub(crate) use crate::proto::message::lite::BIND_TOPIC;
 
 /// The parent topic's attribute for how many minutes a lite topic lives after its last message. -1 and 0 mean for ever.
 pub(crate) const EXPIRATION: &str = "lite.topic.expiration";
 pub(crate) const EXPIRATION_MINUTES_MAX: i64 = 43_200;
-/// The group attribute that names the parent topic whose lite topics the group consumes.
-pub(crate) const BIND_TOPIC: &str = "lite.bind.topic";
 /// The group attribute that, with any value, subscribes the group to all lite topics of its parent.
 pub(crate) const WILDCARD: &str = "lite.sub.wildcard";
 /// The group attribute that limits how many lite topics one client may subscribe to.

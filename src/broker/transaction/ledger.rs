@@ -61,6 +61,8 @@ pub struct Half {
     pub checks: u32,
     /// The time before the first back-check, if the producer has set `CHECK_IMMUNITY_TIME_IN_SECONDS`.
     pub immunity_ms: Option<u64>,
+    /// The hash of its order key, if it has one.
+    pub order_key: Option<u64>,
     /// When the message was stored, in monotonic time.
     pub since: Millis,
 }
@@ -154,6 +156,8 @@ pub struct HalfLedger {
     by_topic: BTreeMap<Arc<str>, usize>,
     /// The `ids` that have had [`OVERDUE_CHECKS`] back-checks.
     overdue: BTreeSet<TransactionId>,
+    /// The order key and the first half message of each open transaction that has such a key.
+    turns: BTreeSet<(u64, QueueOffset)>,
     /// Maps each half message of an open transaction to that transaction's current half message.
     halves: BTreeMap<QueueOffset, QueueOffset>,
     /// The next offset to read in the half queue.
@@ -182,6 +186,7 @@ struct Open {
     /// The half messages that the op record has to list, the current one last.
     halves: Vec<OpenHalf>,
     immunity_ms: Option<u64>,
+    order_key: Option<u64>,
     checks: u32,
     since: Millis,
     attendance: Attendance,
@@ -199,6 +204,11 @@ impl Open {
     /// The log position of the current half message.
     fn position(&self) -> PhysicalOffset {
         self.halves.last().map_or(PhysicalOffset(0), |current| current.place.position)
+    }
+
+    /// The transaction's entry in [`HalfLedger::turns`].
+    fn turn(&self) -> Option<(u64, QueueOffset)> {
+        Some((self.order_key?, self.first))
     }
 
     fn send_of(&self, offset: QueueOffset) -> Option<QueueOffset> {
@@ -251,7 +261,7 @@ impl HalfLedger {
     /// half message. If the message precedes the record that committed or gave up its transaction, it only needs
     /// an op record.
     pub fn on_half(&mut self, half: Half) {
-        let Half { id, place, first, checks, immunity_ms, since } = half;
+        let Half { id, place, first, checks, immunity_ms, order_key, since } = half;
         self.next = self.next.max(QueueOffset(place.offset.0 + 1));
         if self.ahead.remove(&place.offset) {
             return;
@@ -268,6 +278,7 @@ impl HalfLedger {
             first: send,
             halves: Vec::new(),
             immunity_ms,
+            order_key,
             checks,
             since,
             attendance: Attendance::default(),
@@ -303,6 +314,12 @@ impl HalfLedger {
             return Verdict::Immune;
         }
         Verdict::Decide(half)
+    }
+
+    /// Whether an earlier transaction is open that has the order key of the one whose current half message is `half`.
+    pub fn has_earlier(&self, half: QueueOffset) -> bool {
+        let Some((key, first)) = self.open.get(&half).and_then(Open::turn) else { return false };
+        self.turns.range((key, QueueOffset(0))..(key, first)).next().is_some()
     }
 
     /// The half messages that the op record has to list, for the transaction whose current half message is `half`.
@@ -520,6 +537,7 @@ impl HalfLedger {
                 None => drop(self.by_topic.insert(open.id.real_topic().into(), 1)),
             }
         }
+        self.turns.extend(open.turn());
         self.open.insert(half, open);
     }
 
@@ -534,7 +552,11 @@ impl HalfLedger {
             return;
         };
         crate::sometimes!("a rollback left a later send open");
+        if let Some(turn) = open.turn() {
+            self.turns.remove(&turn);
+        }
         open.first = later.send;
+        self.turns.extend(open.turn());
         for known in open.halves.drain(..ended) {
             self.halves.remove(&known.place.offset);
         }
@@ -542,6 +564,9 @@ impl HalfLedger {
 
     fn remove(&mut self, half: QueueOffset) -> Option<Open> {
         let open = self.open.remove(&half)?;
+        if let Some(turn) = open.turn() {
+            self.turns.remove(&turn);
+        }
         open.halves.iter().for_each(|known| {
             self.halves.remove(&known.place.offset);
         });

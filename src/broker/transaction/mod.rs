@@ -20,6 +20,9 @@
 //! A producer may roll back and at once send the same message again. Its rollback is one-way, so the second half
 //! message can be stored first. A rollback therefore ends only the *send* that it names, the earlier ones, and their copies.
 //!
+//! A half message may have an *order key*. Its producer then asks for its *turn* before it runs the local transaction,
+//! and gets it once no earlier transaction with that key is open.
+//!
 //! The [`HalfLedger`] is rebuilt from the log. A committed message and its op record are adjacent there, so a crash
 //! separates at most one such pair. That message is then the log's last record, and recovery looks for it.
 
@@ -32,10 +35,9 @@ pub(crate) mod sender;
 #[cfg(test)]
 mod tests;
 
+pub use crate::proto::message::op::{OP_FLAG_ROLLBACK, named_by_op};
 pub use ended::Decision;
 pub use ledger::{
     CheckRules, Due, DueKind, End, Half, HalfLedger, Patience, Place, Progress, ROLL_DISTANCE, TransactionId, Verdict,
 };
-pub use records::{
-    OP_FLAG_ROLLBACK, OP_PROPERTIES, OP_TAG, half_of, named_by_op, op_body, put_again_edits, transaction_of,
-};
+pub use records::{OP_PROPERTIES, OP_TAG, half_of, op_body, order_key_of, put_again_edits, transaction_of};

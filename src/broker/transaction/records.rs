@@ -1,5 +1,7 @@
 //! Reads and builds the contents of half messages and op records.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use super::ledger::TransactionId;
 use crate::proto::QueueOffset;
 use crate::proto::message::properties::{self, Edit};
@@ -9,8 +11,6 @@ use crate::proto::message::{RecordView, system};
 pub const OP_PROPERTIES: &str = "WAIT\u{1}true\u{2}TAGS\u{1}d\u{2}";
 /// The tag of an op record.
 pub const OP_TAG: &str = "d";
-/// The flag of a rollback's op record, which leaves later sends of its transaction open. Other op records have 0.
-pub const OP_FLAG_ROLLBACK: i32 = 1;
 
 /// The transaction's state as stored in a half message's properties.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,10 +75,14 @@ pub fn op_body(halves: &[QueueOffset]) -> String {
     halves.iter().map(|half| format!("{},", half.0)).collect()
 }
 
-/// Parses the body of an op record. RocketMQ before 5.1 wrote one offset without a comma.
-pub fn named_by_op(body: &[u8]) -> Vec<QueueOffset> {
-    let text = String::from_utf8_lossy(body);
-    text.split(',').filter_map(|number| number.trim().parse().ok()).map(QueueOffset).collect()
+/// A hash of the producer group, the topic and the order key of a half message with this property text, if it has such a
+/// key. Two keys with one hash only wait for each other.
+pub fn order_key_of(text: &str) -> Option<u64> {
+    let key = properties::find(text, properties::TRANSACTION_ORDER_KEY)?;
+    let mut hasher = DefaultHasher::new();
+    (properties::find(text, properties::PRODUCER_GROUP), properties::find(text, properties::REAL_TOPIC), key)
+        .hash(&mut hasher);
+    Some(hasher.finish())
 }
 
 /// The properties to set in a rewritten half message: the number of back-checks, and the original's offset.
@@ -92,6 +96,7 @@ pub fn put_again_edits<'e>(checks: &'e str, first: &'e str) -> [Edit<'e>; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::proto::message::op::named_by_op;
     use crate::proto::message::{BodyCrc, Parsed, parse};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");

@@ -19,7 +19,15 @@ fn place(offset: u64) -> Place {
 }
 
 fn half(key: &str, offset: u64, since: i64) -> Half {
-    Half { id: id(key), place: place(offset), first: None, checks: 0, immunity_ms: None, since: Millis(since) }
+    Half {
+        id: id(key),
+        place: place(offset),
+        first: None,
+        checks: 0,
+        immunity_ms: None,
+        order_key: None,
+        since: Millis(since),
+    }
 }
 
 /// The place of an op record that follows all half messages in the log.
@@ -273,4 +281,30 @@ fn the_rollback_of_an_earlier_send_does_not_take_the_progress_back() {
     let listed = ledger.rollback_op_of(QueueOffset(1), QueueOffset(0));
     ledger.on_rolled_back(QueueOffset(1), &listed, op(0));
     assert_eq!((listed, ledger.progress().half), (vec![QueueOffset(0)], QueueOffset(1)));
+}
+
+#[test]
+fn a_transaction_waits_for_the_earlier_ones_of_its_order_key() {
+    let mut ledger = ledger();
+    for (offset, (key, order_key)) in (0..).zip([("placed", 7), ("other", 8), ("paid", 7)]) {
+        ledger.on_half(Half { order_key: Some(order_key), ..half(key, offset, 0) });
+    }
+    assert_eq!([0, 1, 2].map(|half| ledger.has_earlier(QueueOffset(half))), [false, false, true]);
+
+    ledger.on_put_again(QueueOffset(0), place(3), true);
+    assert!(ledger.has_earlier(QueueOffset(2)), "a back-check's copy keeps its transaction's place");
+    assert!(!ledger.has_earlier(QueueOffset(3)));
+
+    ledger.on_ended(QueueOffset(3), Decision::Commit, op(0));
+    assert!(!ledger.has_earlier(QueueOffset(2)));
+}
+
+#[test]
+fn a_send_that_follows_its_rollback_takes_a_new_turn() {
+    let mut ledger = ledger();
+    for (offset, key) in (0..).zip(["placed", "paid", "placed"]) {
+        ledger.on_half(Half { order_key: Some(7), ..half(key, offset, 0) });
+    }
+    ledger.on_rolled_back(QueueOffset(2), &[QueueOffset(0)], op(0));
+    assert_eq!([1, 2].map(|half| ledger.has_earlier(QueueOffset(half))), [false, true]);
 }

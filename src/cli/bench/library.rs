@@ -119,8 +119,8 @@ impl Work<'_> {
         let send_until = async |end: Duration| -> Result<()> {
             let sends = (0..at_once).map(|_| async {
                 while self.clock.monotonic() < end {
-                    let result = producer.send(Message::new(self.topic, vec![b'x'; self.size.max(1)])).await?;
-                    SentMessage::from(result).check_durability()?;
+                    let result = producer.send(Message::new(self.topic, vec![b'x'; self.size.max(1)])).await;
+                    SentMessage::of(result)?.check_durability()?;
                     sent.fetch_add(1, Ordering::Relaxed);
                 }
                 Ok(())

@@ -12,7 +12,6 @@ use serde_json::json;
 
 use super::measured::Measured;
 use crate::admin::Cluster;
-use crate::admin::messages::send::SentMessage;
 use crate::admin::text::seconds_f64;
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::{say, tell};
@@ -85,6 +84,5 @@ async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {
 async fn transact(producer: &TransactionProducer, args: &TransactionsArgs) -> Result<()> {
     let message = Message::new(&args.topic, vec![b'x'; args.size.max(1)]);
     let done = producer.send(message, |_| async { LocalTransaction::Commit }).await?;
-    SentMessage::from(done.half).check_durability()?;
     Ok(done.told?)
 }

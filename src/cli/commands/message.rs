@@ -56,7 +56,7 @@ enum MessageCommand {
     Resend(Confirm<ResendMessage>),
     /// Recall a scheduled message before its delivery time
     ///
-    /// The broker needs `recallMessageEnable=true`. Messages sent with a delay level
+    /// Messages sent with a delay level
     /// have no recall handle.
     #[command(verbatim_doc_comment)]
     Recall(Show<RecallMessage>),

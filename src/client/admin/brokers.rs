@@ -115,22 +115,6 @@ impl Admin {
         self.read_with(broker, |address| self.ask(address, command.clone())).await
     }
 
-    /// The addresses of all masters; at least one. Brokers without a master are left out.
-    pub(super) async fn masters(&self) -> Result<Vec<String>, Error> {
-        let brokers = self.brokers().await?;
-        let mut masters = Vec::new();
-        for broker in &brokers {
-            match self.master(broker) {
-                Err(Error::NoBroker { .. }) => {}
-                master => masters.push(master?),
-            }
-        }
-        if masters.is_empty() {
-            return Err(Error::NoBroker { broker: brokers[0].broker_name.clone() });
-        }
-        Ok(masters)
-    }
-
     /// The addresses of a topic's masters, or with `only` of that broker's master. Fails if one is missing, because a
     /// change must reach them all.
     pub(crate) async fn all_masters_of(&self, topic: &str, only: Option<&str>) -> Result<Vec<String>, Error> {

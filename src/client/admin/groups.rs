@@ -6,6 +6,7 @@ use futures::future::join_all;
 use serde::Deserialize;
 
 use super::Admin;
+use super::guards::refuse_system_group;
 use crate::client::error::ANY_BROKER;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
@@ -16,7 +17,7 @@ use crate::proto::body::{
     TopicList, from_slice, to_vec,
 };
 use crate::proto::filter::SubscriptionData;
-use crate::proto::message::names::retry_topic;
+use crate::proto::message::names::{USABLE_GROUP_MAX, retry_topic};
 use crate::proto::pages::{Pages, next_key};
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, GetConsumerConnectionList, GetConsumerRunningInfo, GetProducerConnectionList,
@@ -40,9 +41,18 @@ impl Admin {
     /// Creates or updates a consumer group on every broker.
     ///
     /// # Errors
-    /// [`Error::Refused`] for an illegal name.
+    /// [`Error::Invalid`] for a system group, or a new name of more than 120 characters. [`Error::Refused`] for an illegal
+    /// name. [`Error::NoBroker`] if a replica group is down.
     pub async fn put_group(&self, group: &SubscriptionGroupConfig) -> Result<(), Error> {
-        self.change_masters(put_group_command(group)).await
+        let name = &group.group_name;
+        refuse_system_group(name)?;
+        if name.len() > USABLE_GROUP_MAX && self.group_configs(name).await?.is_empty() {
+            return Err(Error::Invalid(format!("a group's name has at most {USABLE_GROUP_MAX} characters")));
+        }
+        for master in self.masters().await? {
+            self.put_group_on(&master, group).await?;
+        }
+        Ok(())
     }
 
     /// Creates or updates a consumer group on the broker at `address`.
@@ -93,8 +103,9 @@ impl Admin {
     /// topics stay.
     ///
     /// # Errors
-    /// As [`Admin::groups`].
+    /// [`Error::Invalid`] for a system group; [`Error::NoBroker`] if a replica group is down.
     pub async fn delete_group(&self, group: &str, with_offsets: bool) -> Result<(), Error> {
+        refuse_system_group(group)?;
         for master in self.masters().await? {
             self.delete_group_on(&master, group, with_offsets).await?;
         }

@@ -7,6 +7,7 @@ mod controllers;
 mod departed;
 mod elections;
 mod groups;
+mod guards;
 mod lag;
 mod members;
 mod messages;
@@ -65,8 +66,9 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 /// Manages topics, groups and offsets, and looks up routes and messages. Cheap to clone; created by [`Client::admin`].
 /// The `metaq` commands and the HTTP API administer the servers themselves.
 ///
-/// A change is sent to each master of the cluster in turn. It stops at the first error, and is not rolled back at the
-/// masters that have applied it. All changes are safe to repeat. Reads go to a slave while its master is down. With
+/// A change is refused where its command would refuse it or need a flag, and while a replica group that it concerns is
+/// down. It is sent to each master in turn, stops at the first error, and is not rolled back at the masters that have
+/// applied it. All changes are safe to repeat. Reads go to a slave while its master is down. With
 /// automatic failover, a read of one queue waits up to 10 s for an election.
 ///
 /// ```
@@ -165,13 +167,5 @@ impl Admin {
     /// Sends a change, and discards the response if it is a success.
     async fn send_change(&self, address: &str, command: Command) -> Result<(), Error> {
         self.change(address, command).await.map(drop)
-    }
-
-    /// Sends the same change to each master in turn, and stops at the first error.
-    async fn change_masters(&self, command: Command) -> Result<(), Error> {
-        for address in self.masters().await? {
-            self.send_change(&address, command.clone()).await?;
-        }
-        Ok(())
     }
 }

@@ -104,10 +104,16 @@ impl Admin {
     /// Resets a group's offsets in a topic, even while members run, and returns the new offsets.
     ///
     /// # Errors
-    /// [`Error::NoRoute`] if there is no such topic; [`Error::Refused`] if a broker knows no such group.
+    /// [`Error::NoRoute`] if there is no such topic; [`Error::Refused`] if a broker knows no such group;
+    /// [`Error::Invalid`] for a time in the future; [`Error::NoBroker`] if a replica group with queues of it is down.
     pub async fn reset(&self, group: &str, topic: &str, to: ResetTo) -> Result<BTreeMap<MessageQueue, i64>, Error> {
+        if matches!(to, ResetTo::Time(time) if Millis::from(time) > self.client.env.clock.now()) {
+            return Err(Error::Invalid("a reset to a time in the future would skip the whole backlog".into()));
+        }
+        let masters = self.all_masters_of(topic, None).await?;
+        self.require_all_queues(topic).await?;
         let mut offsets = BTreeMap::new();
-        for master in &self.all_masters_of(topic, None).await? {
+        for master in &masters {
             offsets.extend(self.reset_on(master, group, topic, to).await?);
         }
         Ok(offsets)
@@ -163,15 +169,16 @@ impl Admin {
     /// Copies one group's offsets to another, for one topic or for all. Neither group should be running.
     ///
     /// # Errors
-    /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::NoBroker`] if a broker of `topic` has no
-    /// master.
+    /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::Invalid`] if `from` is a lite group
+    /// or broadcasts; [`Error::NoBroker`] if a replica group is down.
     pub async fn clone_offsets(&self, from: &str, to: &str, topic: Option<&str>) -> Result<(), Error> {
-        if let Some(topic) = topic
-            && let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await
-        {
-            return Err(error);
-        }
-        for master in &self.masters().await? {
+        let masters = self.masters().await?;
+        let topics = match topic {
+            Some(topic) => [topic.to_owned()].into(),
+            None => self.topics_of_group(from).await?,
+        };
+        self.require_shared_offsets(from, &topics).await?;
+        for master in &masters {
             self.clone_offsets_on(master, from, to, topic).await?;
         }
         Ok(())

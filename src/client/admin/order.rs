@@ -57,8 +57,10 @@ impl Admin {
     /// down.
     ///
     /// # Errors
-    /// [`Error::NoNameServer`] or [`Error::Unreachable`]; some servers may already have the change.
+    /// [`Error::Invalid`] if that would move the keys of a topic that has messages. After [`Error::NoNameServer`] or
+    /// [`Error::Unreachable`], some servers may already have the change.
     pub async fn fix_queues(&self, topic: &str, queues: &BTreeMap<String, i32>) -> Result<(), Error> {
+        self.check_key_queues(topic, Some(queues)).await?;
         let lacking = self.change_nameservers(self.put_request(topic, queues).await?).await?;
         self.replace_own_list(topic, queues).await?;
         fail_if_any(lacking)
@@ -69,6 +71,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::fix_queues`].
     pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
+        self.check_key_queues(topic, None).await?;
         let lacking = self.change_nameservers(self.delete_request(topic).await?).await?;
         self.replace_own_list(topic, &KeyQueues::new()).await?;
         fail_if_any(lacking)

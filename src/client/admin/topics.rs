@@ -1,12 +1,14 @@
 //! Admin requests that list, create, update and delete topics.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::future::join_all;
 
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
+use crate::env::Retry;
 use crate::maps::CollectMap;
 use crate::proto::body::topic::ATTRIBUTE_CREATOR;
 use crate::proto::body::{
@@ -17,6 +19,10 @@ use crate::proto::remoting::requests::{
     DeleteTopicInBroker, DeleteTopicInNamesrv, GetTopicStatsInfo, UpdateAndCreateTopic,
 };
 use crate::proto::remoting::{Command, request};
+
+/// How often, and how long, the creation of a topic asks for its route.
+const ROUTE_PAUSE: Duration = Duration::from_millis(20);
+const ROUTE_LIMIT: Duration = Duration::from_secs(10);
 
 impl Admin {
     /// The names of all topics, RocketMQ's own among them, sorted.
@@ -34,26 +40,65 @@ impl Admin {
         Ok(topics.into_iter().collect())
     }
 
-    /// Creates a readable and writable topic with `queues` queues on every broker.
+    /// Creates a readable and writable topic with `queues` queues on every broker, and waits for its route. It never
+    /// changes a topic that exists, so a service can call it at each start.
     ///
     /// # Errors
-    /// As [`Admin::put_topic`].
+    /// [`Error::TopicExists`] if the topic has another number of queues. [`Error::Refused`] for an illegal name or a
+    /// system topic. [`Error::NoBroker`] if the topic is missing, and a replica group is down.
     pub async fn create_topic(&self, topic: &str, queues: i32) -> Result<(), Error> {
-        self.put_topic(&TopicConfig::new(topic, queues, permission::READ | permission::WRITE)).await
+        let desired = TopicConfig::new(topic, queues, permission::READ | permission::WRITE);
+        let routed = match self.route(topic).await {
+            Err(Error::NoRoute { .. }) => Vec::new(),
+            route => route?.queue_datas,
+        };
+        let exists = |queues| Err(Error::TopicExists { topic: topic.to_owned(), queues });
+        if let Some(other) = routed.iter().find(|it| it.write_queue_nums != queues) {
+            return exists(other.write_queue_nums);
+        }
+        let mut lacking = self.brokers().await?;
+        lacking.retain(|broker| routed.iter().all(|it| it.broker_name != broker.broker_name));
+        if !routed.is_empty() && (lacking.is_empty() || !self.is_half_made(&desired).await.unwrap_or(false)) {
+            return Ok(());
+        }
+
+        self.masters().await?;
+        for broker in &lacking {
+            // The route may not show a new topic yet. A user who may only create topics has to rely on it.
+            match self.topic_on(broker, topic).await {
+                Ok(Some(found)) if found.write_queue_nums != queues => return exists(found.write_queue_nums),
+                Ok(Some(_)) => {}
+                Ok(None) | Err(Error::Refused { .. }) => self.put_topic_on(&self.master(broker)?, &desired).await?,
+                Err(error) => return Err(error),
+            }
+        }
+
+        // Without its route, a producer would hash keys to the queues that automatic creation gives a topic.
+        let mut retry = Retry::every(&self.client.env.clock, ROUTE_PAUSE).within(ROUTE_LIMIT);
+        let brokers = routed.len() + lacking.len();
+        while !retry.is_over() && !self.route(topic).await.is_ok_and(|route| route.queue_datas.len() >= brokers) {
+            retry.pause().await;
+        }
+        Ok(())
     }
 
-    /// Creates or updates a topic on every broker. The routes show the change shortly afterwards.
+    /// Creates a topic on every broker, or replaces its settings. The routes show the change shortly afterwards.
     ///
     /// # Errors
-    /// [`Error::Refused`] for an illegal name or a system topic; [`Error::NoBroker`] if the cluster has no broker.
+    /// [`Error::Invalid`] if the topic has messages, and the change would remove queues or move the keys of an ordered
+    /// topic: `metaq topic update` does that without loss. Also for more write queues than read queues, and during a
+    /// command's pause. [`Error::Refused`] for an illegal name or a system topic. [`Error::NoBroker`] if a replica group
+    /// is down.
     pub async fn put_topic(&self, topic: &TopicConfig) -> Result<(), Error> {
-        self.change_masters(put_topic_command(topic)).await
+        let masters = self.masters().await?;
+        self.check_topic_change(topic).await?;
+        for master in masters {
+            self.put_topic_on(&master, topic).await?;
+        }
+        Ok(())
     }
 
-    /// Creates or updates a topic on the broker at `address`.
-    ///
-    /// # Errors
-    /// As [`Admin::put_topic`].
+    /// Creates or updates a topic on the broker at `address`, without any check.
     pub(crate) async fn put_topic_on(&self, address: &str, topic: &TopicConfig) -> Result<(), Error> {
         self.send_change(address, put_topic_command(topic)).await
     }
@@ -115,8 +160,8 @@ impl Admin {
     /// Deletes a topic and its messages on every broker, its routes and its key queues.
     ///
     /// # Errors
-    /// [`Error::Refused`] for a system topic; [`Error::NoBroker`] if one of its brokers has no master, because that
-    /// master would bring the topic back.
+    /// [`Error::Refused`] for a system topic; [`Error::NoBroker`] if a replica group is down or has no master,
+    /// because that group could bring the topic back.
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
         self.delete_topic_and_routes(topic).await?;
         self.drop_key_queues(topic).await

@@ -10,9 +10,9 @@ use super::packet::Packet;
 use super::result::{Attempt, Durability, SendError, Sent};
 use super::{Choices, Inner, Target};
 use crate::client::MessageQueue;
-use crate::client::error::Error;
+use crate::client::error::{ConnectionFailure, Error};
 use crate::client::instance::refusal;
-use crate::client::rules::choice::RoundRobin;
+use crate::client::rules::choice::{RoundRobin, by_key};
 use crate::client::rules::retry::{Attempts, Failure, certainly_not_stored};
 use crate::client::rules::route::{Route, TEMPLATE_TOPIC};
 use crate::client::timing::Deadline;
@@ -29,13 +29,16 @@ const ROUTE_PAUSE: Duration = Duration::from_millis(100);
 /// The most topics for which a producer keeps a round-robin counter.
 const ROUND_ROBINS_MAX: usize = 10_000;
 
-/// Where the broker has stored a packet, from the response to a successful attempt.
+/// Where the broker has stored a packet, from the response to an attempt.
 #[derive(Clone)]
 struct Stored {
     offset_ids: String,
     queue_id: i32,
     offset: i64,
-    durability: Durability,
+    /// An [`Error::Unconfirmed`], if the response is not `SEND_OK`.
+    shortfall: Option<Error>,
+    is_duplicate: bool,
+    takes_turns: bool,
     recall_handle: Option<String>,
     trace_region: Option<String>,
 }
@@ -85,24 +88,31 @@ impl Inner {
         loop {
             let route = match self.route_in_time(&packet.topic, deadline).await {
                 Ok(route) => route,
-                Err(error) => return Err(SendError { error, attempts: failed }),
+                Err(error) => return Err(SendError::after(failed, error)),
             };
             let began = clock.monotonic();
             let before = failed.last().map(|attempt| &*attempt.broker);
-            let chosen = self.choose(&route, &target, &packet.topic, before, began);
+            let chosen = self.choose(&route, &target, &packet, before, began);
             let Some(queue) = chosen else {
-                return Err(SendError { error: Error::NoRoute { topic: packet.topic }, attempts: failed });
+                return Err(SendError::after(failed, Error::NoRoute { topic: packet.topic }));
             };
             let others = route.writable.iter().any(|other| other.broker_name != queue.broker_name);
             let Some(limit) = attempts.begin(began, others) else {
                 let error = failed.last().map_or_else(|| self.route_timeout(), |attempt| attempt.error.clone());
-                return Err(SendError { error, attempts: failed });
+                return Err(SendError::after(failed, error));
             };
             let error = match self.attempt(&packet, queue, limit).await {
-                Ok(stored) => {
+                Ok(mut stored) => {
                     let now = clock.monotonic();
-                    self.choices().latency.on_answer(&queue.broker_name, now.saturating_sub(began), now);
-                    return Ok(results(packet, queue, stored, failed));
+                    let took = now.saturating_sub(began);
+                    self.choices().latency.on_answer(&queue.broker_name, took, now);
+                    let Some(error) = stored.shortfall.take() else {
+                        return Ok(results(packet, queue, stored, failed));
+                    };
+                    // A retry would store a second copy beside one that will probably be delivered.
+                    let unconfirmed = results(packet, queue, stored, failed.clone());
+                    failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });
+                    return Err(SendError { error, attempts: failed, unconfirmed });
                 }
                 Err(error) => error,
             };
@@ -112,24 +122,26 @@ impl Inner {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
             let is_elected = failure != Failure::Final && self.client.has_failover(&queue.broker_name);
-            // With no other broker to try, the send waits for the election, as it does for a missing route.
-            let has_failed_before = failed.iter().any(|attempt| attempt.broker == queue.broker_name);
-            let awaits_master = is_elected && (!others || has_failed_before || matches!(target, Target::Queue(_)));
-            if is_elected && reached_no_master(&error) {
+            let is_refunded = reached_no_master(&error);
+            if is_refunded {
                 attempts.refund();
             }
-            if awaits_master {
+            // With no other broker to try, the send waits for the election or the restart, as it does for a missing route.
+            let has_failed_before = failed.iter().any(|attempt| attempt.broker == queue.broker_name);
+            let has_no_other = !others || has_failed_before || matches!(target, Target::Queue(_));
+            let awaits_master = (is_elected || is_refunded) && has_no_other;
+            if awaits_master && is_elected {
                 clock.timeout(deadline.left(clock), self.client.fresh_route(&packet.topic)).await;
             } else {
                 clock.timeout(deadline.left(clock), self.refresh_route_after(&packet.topic, &error)).await;
             }
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
-            failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });
+            let error = add_attempt(&mut failed, Attempt { broker: queue.broker_name.clone(), took, error });
             match attempts.failed(failure, clock.monotonic(), others && !awaits_master) {
                 Some(pause) if pause.is_zero() => {}
                 Some(pause) => clock.sleep(pause).await,
-                None => return Err(SendError { error, attempts: failed }),
+                None => return Err(SendError::after(failed, error)),
             }
         }
     }
@@ -138,7 +150,7 @@ impl Inner {
     pub async fn deliver_oneway(&self, packet: &Packet) -> Result<(), SendError> {
         let deadline = self.deadline();
         let route = self.route_in_time(&packet.topic, deadline).await?;
-        let queue = self.choose(&route, &Target::Any, &packet.topic, None, self.client.env.clock.monotonic());
+        let queue = self.choose(&route, &Target::Any, packet, None, self.client.env.clock.monotonic());
         let queue = queue.ok_or_else(|| Error::NoRoute { topic: packet.topic.clone() })?;
         let address = self.client.master(&queue.broker_name)?;
         let command = self.command(packet, queue).oneway();
@@ -150,27 +162,45 @@ impl Inner {
         &self,
         route: &'q Route,
         target: &'q Target,
-        topic: &str,
+        packet: &Packet,
         failed: Option<&str>,
         now: Duration,
     ) -> Option<&'q MessageQueue> {
-        if let Target::Queue(queue) = target
-            && !self.client.env.canary(Canary::OrderedSendsSpread)
-        {
-            return Some(queue);
-        }
         let mut choices = self.choices();
         let Choices { latency, round_robins } = &mut *choices;
-        if let Some(round_robin) = round_robins.get_mut(topic) {
-            return round_robin.pick(&route.writable, failed, latency, now);
+        // Every send leaves a counter, by which `route_in_time` knows that its topic has had a route.
+        if !round_robins.contains_key(&packet.topic) {
+            if round_robins.len() >= ROUND_ROBINS_MAX {
+                round_robins.clear();
+            }
+            round_robins.insert(packet.topic.clone(), RoundRobin::starting_at(self.client.env.rng.next_u64() as u32));
         }
-        if round_robins.len() >= ROUND_ROBINS_MAX {
-            round_robins.clear();
+        match target {
+            Target::Queue(queue) if !self.client.env.canary(Canary::OrderedSendsSpread) => Some(queue),
+            // Each broker de-duplicates only its own sends, so all sends of an id begin at the same one.
+            Target::Any if packet.has_chosen_id && failed.is_none() => {
+                route.writable.get(by_key(&packet.ids[0], route.writable.len()))
+            }
+            _ => round_robins.get_mut(&packet.topic)?.pick(&route.writable, failed, latency, now),
         }
-        let mut round_robin = RoundRobin::starting_at(self.client.env.rng.next_u64() as u32);
-        let picked = round_robin.pick(&route.writable, failed, latency, now);
-        round_robins.insert(topic.to_owned(), round_robin);
-        picked
+    }
+
+    /// The writable queue of `topic` whose index `select` returns.
+    pub async fn select_queue(
+        &self,
+        topic: &str,
+        deadline: Deadline,
+        select: impl FnOnce(&[MessageQueue]) -> usize,
+    ) -> Result<MessageQueue, Error> {
+        let route = self.route_in_time(topic, deadline).await?;
+        if route.writable.is_empty() {
+            return Err(Error::NoRoute { topic: topic.to_owned() });
+        }
+        let chosen = select(&route.writable);
+        route.writable.get(chosen).cloned().ok_or_else(|| {
+            let have = route.writable.len();
+            Error::Invalid(format!("the selector chose queue {chosen} of topic `{topic}`, which has {have} queues"))
+        })
     }
 
     async fn attempt(&self, packet: &Packet, queue: &MessageQueue, limit: Duration) -> Result<Stored, Error> {
@@ -178,7 +208,10 @@ impl Inner {
         let command = self.command(packet, queue);
         let body = Arc::clone(&packet.body);
         let answer = self.client.connections.call_with_body(&address, command, Some(body), limit).await?;
-        let Some(durability) = Durability::of_code(answer.code) else { return Err(refusal(&address, answer)) };
+        let lacking = Durability::of_code(answer.code);
+        if answer.code != response::SUCCESS && lacking.is_none() {
+            return Err(refusal(&address, answer));
+        }
         let malformed = |what: String| Error::Malformed { address: address.clone(), what };
         let fields = answer.ext_fields().map_err(|error| malformed(error.to_string()))?;
         let fields = SendResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?;
@@ -186,7 +219,9 @@ impl Inner {
             offset_ids: fields.msg_id.into_owned(),
             queue_id: fields.queue_id,
             offset: fields.queue_offset,
-            durability,
+            shortfall: lacking.map(|durability| Error::Unconfirmed { address: address.clone(), durability }),
+            is_duplicate: fields.is_duplicate.unwrap_or(false),
+            takes_turns: fields.takes_turns.unwrap_or(false),
             recall_handle: fields.recall_handle.map(std::borrow::Cow::into_owned),
             trace_region: fields
                 .trace_on
@@ -283,9 +318,28 @@ impl Inner {
     }
 }
 
-/// Whether an attempt failed before any master accepted the request.
+/// Whether an attempt failed before any master accepted the request, for a cause that waiting can remove.
 fn reached_no_master(error: &Error) -> bool {
-    matches!(error, Error::Unreachable { .. } | Error::NoBroker { .. } | Error::Refused { code: response::GO_AWAY, .. })
+    match error {
+        Error::Unreachable { failure, .. } => *failure != Some(ConnectionFailure::Certificate),
+        Error::NoBroker { .. } | Error::Refused { code: response::GO_AWAY, .. } => true,
+        _ => false,
+    }
+}
+
+/// Adds a failed attempt as the last of `failed`, and returns the error to report for it. A broker that cannot be reached
+/// has one entry, with its first error: the later ones may only say that the client is backing off.
+fn add_attempt(failed: &mut Vec<Attempt>, mut attempt: Attempt) -> Error {
+    let is_alike = |earlier: &Attempt| earlier.broker == attempt.broker && reached_no_master(&earlier.error);
+    if reached_no_master(&attempt.error)
+        && let Some(at) = failed.iter().position(is_alike)
+    {
+        let earlier = failed.remove(at);
+        attempt = Attempt { took: earlier.took + attempt.took, ..earlier };
+    }
+    let error = attempt.error.clone();
+    failed.push(attempt);
+    error
 }
 
 fn failure_of(error: &Error) -> Failure {
@@ -323,7 +377,8 @@ impl Stored {
             queue,
             offset: self.offset,
             recall_handle: self.recall_handle,
-            durability: self.durability,
+            is_duplicate: self.is_duplicate,
+            takes_turns: self.takes_turns,
             trace_region: self.trace_region,
             failed_attempts,
         }

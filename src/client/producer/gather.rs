@@ -70,9 +70,11 @@ impl Inner {
                     let _ = reply.send(Ok(sent));
                 }
             }
-            Err(error) => {
+            Err(mut error) => {
+                let mut unconfirmed = std::mem::take(&mut error.unconfirmed).into_iter();
                 for reply in replies {
-                    let _ = reply.send(Err(error.clone()));
+                    let _ =
+                        reply.send(Err(SendError { unconfirmed: Vec::from_iter(unconfirmed.next()), ..error.clone() }));
                 }
             }
         }

@@ -2,6 +2,7 @@
 
 mod deliver;
 mod gather;
+mod locks;
 mod options;
 mod packet;
 mod request;
@@ -32,7 +33,7 @@ pub use options::{AutoBatch, ProducerBuilder};
 pub use request::RequestError;
 pub use result::{Attempt, Durability, SendError, Sent};
 pub(super) use transaction::HalfMessageId;
-pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
+pub use transaction::{LocalTransaction, Transacted, TransactionError, TransactionProducer};
 
 /// Sends messages as a member of a producer group. Cheap to clone; created by
 /// [`Client::producer`](super::Client::producer).
@@ -52,7 +53,7 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 /// println!("{} has offset {} in {}/{}", sent.message_id, sent.offset, sent.queue.broker_name, sent.queue.queue_id);
 ///
 /// match producer.send(Message::new("Orders", "a pen")).await {
-///     Ok(sent) => println!("stored, {:?}", sent.durability),
+///     Ok(sent) => println!("stored as {}", sent.message_id),
 ///     Err(error) if error.may_be_stored() => println!("outcome unknown: {error}"),
 ///     Err(error) => println!("certainly not stored: {error}"),
 /// }
@@ -94,6 +95,7 @@ struct Choices {
 }
 
 /// Where a message is to go.
+#[derive(Clone)]
 enum Target {
     /// To any queue of the topic.
     Any,
@@ -103,12 +105,15 @@ enum Target {
 
 impl Producer {
     /// Sends a message to the topic's queues round-robin and waits until it is stored. A failed attempt is retried on
-    /// another broker, with the same message id.
+    /// another broker, with the same message id. A message with [an id](Message::id) first tries the queue that its id
+    /// hashes to, so that a repeat meets the broker that can de-duplicate it.
     ///
     /// # Errors
-    /// [`SendError`], which lists the attempts and says whether one of them may have stored the message.
+    /// [`SendError`], which lists the attempts and says whether one of them may have stored the message. A message
+    /// whose fsync or replication is not confirmed is an error too: [`Error::Unconfirmed`].
     pub async fn send(&self, message: Message) -> Result<Sent, SendError> {
-        if self.inner.settings.auto_batch.is_some() && packet::fits_a_batch(&message) {
+        // A broker stores a batch whole unless all of it is a duplicate, so a message with an id goes alone.
+        if self.inner.settings.auto_batch.is_some() && message.id.is_none() && packet::fits_a_batch(&message) {
             return self.gather(message).await;
         }
         self.inner.send_one(message, Target::Any, self.inner.deadline()).await
@@ -118,7 +123,8 @@ impl Producer {
     /// their sends succeeded. Await each send before the next.
     ///
     /// The send is retried only if the message was certainly not stored, and never on another queue. If the topic's
-    /// queues change, keys move to other queues.
+    /// queues change, keys move to other queues. To repeat a send that [may be stored](SendError::may_be_stored), give
+    /// the message [an id](Message::id), and the topic a de-duplication window.
     ///
     /// # Errors
     /// As [`Producer::send`].
@@ -138,18 +144,7 @@ impl Producer {
     ) -> Result<Sent, SendError> {
         message.check(self.inner.settings.body_max)?;
         let deadline = self.inner.deadline();
-        let route = self.inner.route_in_time(&message.topic, deadline).await?;
-        if route.writable.is_empty() {
-            return Err(Error::NoRoute { topic: message.topic }.into());
-        }
-        let chosen = select(&route.writable, &message);
-        let queue = route.writable.get(chosen).cloned().ok_or_else(|| {
-            let have = route.writable.len();
-            Error::Invalid(format!(
-                "the selector chose queue {chosen} of topic `{}`, which has {have} queues",
-                message.topic
-            ))
-        })?;
+        let queue = self.inner.select_queue(&message.topic, deadline, |queues| select(queues, &message)).await?;
         self.inner.send_one(message, Target::Queue(queue), deadline).await
     }
 
@@ -169,8 +164,8 @@ impl Producer {
     /// or none. Only a broker that crashes before it responds may keep just the first ones.
     ///
     /// # Errors
-    /// As [`Producer::send`]; [`Error::Invalid`] if a message is delayed, the topics differ, or the batch exceeds the
-    /// size limit of one message.
+    /// As [`Producer::send`]; [`Error::Invalid`] if a message is delayed, the topics differ, two ids are equal, or the
+    /// batch exceeds the size limit of one message.
     pub async fn send_batch(&self, messages: Vec<Message>) -> Result<Vec<Sent>, SendError> {
         self.inner.send_batch(messages).await
     }
@@ -191,8 +186,8 @@ impl Producer {
     /// id. `handle` is [`Sent::recall_handle`]. After `Ok`, the message is not delivered.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the message is already due, or if the broker does not allow recalls
-    /// (`recallMessageEnable`). After any other error the message may or may not be delivered.
+    /// [`Error::Refused`] if the message is already due, or if the broker has
+    /// `recallMessageEnable=false`. After any other error the message may or may not be delivered.
     pub async fn recall(&self, topic: &str, handle: &str) -> Result<String, Error> {
         self.inner.recall(topic, handle).await
     }

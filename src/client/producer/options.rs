@@ -130,7 +130,8 @@ impl ProducerBuilder {
         self
     }
 
-    /// How many times a failed send is retried. Default 2; at most 1000.
+    /// How many times a failed send is retried. Default 2; at most 1000. An attempt that reaches no broker does not
+    /// count, so a send waits for a restart or an election until its timeout.
     pub fn retries(mut self, retries: u32) -> Self {
         self.settings.retries = retries;
         self
@@ -161,7 +162,8 @@ impl ProducerBuilder {
         self
     }
 
-    /// Makes [`Producer::send`] batch the messages of a topic. Each call returns when its batch is stored.
+    /// Makes [`Producer::send`] batch the messages of a topic. Each call returns when its batch is stored. A delayed
+    /// message, or one with [an id](Message::id), is sent alone.
     pub fn auto_batch(mut self, batch: AutoBatch) -> Self {
         self.settings.auto_batch = Some(batch);
         self

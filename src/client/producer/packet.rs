@@ -1,5 +1,6 @@
 //! A message or batch, encoded for sending. It is encoded once, and reused by retries.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
@@ -13,6 +14,7 @@ use crate::env::Millis;
 use crate::proto::message::{batch, names, properties};
 
 /// The body and header fields of one send request.
+#[derive(Clone)]
 pub(super) struct Packet {
     pub topic: String,
     /// The encoded body, which all attempts share.
@@ -23,6 +25,8 @@ pub(super) struct Packet {
     pub born_at: Millis,
     /// The id (`UNIQ_KEY`) of each message in the packet.
     pub ids: SmallVec<String, 1>,
+    /// Whether the application has chosen the first id, so that other sends may have it too.
+    pub has_chosen_id: bool,
     pub is_batch: bool,
     /// Whether this is the reply of a request-reply call, which the broker pushes to the requesting client.
     pub is_reply: bool,
@@ -38,7 +42,8 @@ pub(super) fn fits_a_batch(message: &Message) -> bool {
 impl Packet {
     pub fn of_message(message: Message, client: &Shared, settings: &Settings) -> Packet {
         let born_at = client.env.clock.now();
-        let id = message.kept_id.as_deref().map_or_else(|| client.keys.next(born_at), str::to_owned);
+        let id = message.id.as_deref().map_or_else(|| client.keys.next(born_at), str::to_owned);
+        let has_chosen_id = message.id.is_some();
         let mut properties = String::with_capacity(64);
         message.encode_properties(&id, &mut properties);
         let compresses = settings.compress_above.is_some_and(|above| message.body.len() >= above);
@@ -57,6 +62,7 @@ impl Packet {
             flag,
             born_at,
             ids: SmallVec::from([id]),
+            has_chosen_id,
             is_batch: false,
             is_reply,
         }
@@ -68,6 +74,7 @@ impl Packet {
         let wait = first.properties.get(properties::WAIT);
         let born_at = client.env.clock.now();
         let mut ids = SmallVec::with_capacity(messages.len());
+        let mut chosen_ids = BTreeSet::new();
         let mut body = Vec::new();
         let mut item_properties = String::new();
         for message in messages {
@@ -81,7 +88,10 @@ impl Packet {
             if !fits_a_batch(message) {
                 return invalid("a batch cannot hold delayed messages or messages for a retry topic");
             }
-            let id = client.keys.next(born_at);
+            if message.id.as_deref().is_some_and(|id| !chosen_ids.insert(id)) {
+                return invalid("two messages of a batch have the same id");
+            }
+            let id = message.id.as_deref().map_or_else(|| client.keys.next(born_at), str::to_owned);
             item_properties.clear();
             message.encode_properties(&id, &mut item_properties);
             let item = batch::Item { flag: message.flag, body: &message.body, properties: &item_properties };
@@ -97,6 +107,17 @@ impl Packet {
         }
         let topic = first.topic.clone();
         let body = Arc::new(body);
-        Ok(Packet { topic, body, properties, sys_flag: 0, flag: 0, born_at, ids, is_batch: true, is_reply: false })
+        Ok(Packet {
+            topic,
+            body,
+            properties,
+            sys_flag: 0,
+            flag: 0,
+            born_at,
+            ids,
+            has_chosen_id: first.id.is_some(),
+            is_batch: true,
+            is_reply: false,
+        })
     }
 }

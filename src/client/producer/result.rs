@@ -7,7 +7,7 @@ use crate::client::rules::retry::certainly_not_stored;
 use crate::client::{Error, MessageQueue};
 use crate::proto::remoting::response;
 
-/// The result of a successful send.
+/// The result of a successful send: the message is as durable as the broker's settings promise (`SEND_OK`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Sent {
@@ -22,19 +22,20 @@ pub struct Sent {
     pub offset: i64,
     /// For a message with a delivery time, the handle for [`Producer::recall`](super::Producer::recall).
     pub recall_handle: Option<String>,
-    /// Whether the broker completed its fsync and replication.
-    pub durability: Durability,
+    /// Whether the topic's de-duplication has found an earlier send or attempt with this id. Nothing new was stored, and
+    /// the other fields describe that first send. Apache's brokers do not de-duplicate.
+    pub is_duplicate: bool,
     /// Earlier attempts that failed. One with an unknown outcome may have stored a duplicate.
     pub failed_attempts: Vec<Attempt>,
     /// The broker's region, for the message trace. `None` if the broker has tracing off.
     pub(in crate::client) trace_region: Option<String>,
+    /// Whether this is a half message whose order key the broker heeds.
+    pub(super) takes_turns: bool,
 }
 
-/// How durable a stored message is: RocketMQ's `SendStatus`.
+/// What an [unconfirmed](Error::Unconfirmed) message lacks: RocketMQ's `SendStatus`, other than `SEND_OK`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// `SEND_OK`: as durable as the broker's settings promise.
-    AsAsked,
     /// `FLUSH_DISK_TIMEOUT`: stored, but the fsync did not complete in time.
     NotFlushed,
     /// `FLUSH_SLAVE_TIMEOUT`: stored, but slaves did not acknowledge it in time.
@@ -44,15 +45,24 @@ pub enum Durability {
 }
 
 impl Durability {
-    /// The durability that a send's response code reports. `None` for an error code.
+    /// What a send's response code reports as lacking. `None` for a success or a refusal.
     pub(super) fn of_code(code: i32) -> Option<Durability> {
         match code {
-            response::SUCCESS => Some(Durability::AsAsked),
             response::FLUSH_DISK_TIMEOUT => Some(Durability::NotFlushed),
             response::FLUSH_SLAVE_TIMEOUT => Some(Durability::NotReplicated),
             response::SLAVE_NOT_AVAILABLE => Some(Durability::NoReplica),
             _ => None,
         }
+    }
+}
+
+impl fmt::Display for Durability {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Durability::NotFlushed => "its fsync timed out (FLUSH_DISK_TIMEOUT)",
+            Durability::NotReplicated => "its replication timed out (FLUSH_SLAVE_TIMEOUT)",
+            Durability::NoReplica => "too few slaves are in sync (SLAVE_NOT_AVAILABLE)",
+        })
     }
 }
 
@@ -73,20 +83,27 @@ pub struct SendError {
     /// The last error.
     #[source]
     pub error: Error,
-    /// All attempts, in order; empty if the send failed before the first.
+    /// All attempts, in order; empty if the send failed before the first. Those that could not reach a broker are listed
+    /// once for that broker.
     pub attempts: Vec<Attempt>,
+    /// With [`Error::Unconfirmed`]: where the broker has put the message, or each message of a batch. Otherwise empty.
+    pub unconfirmed: Vec<Sent>,
 }
 
 impl SendError {
-    /// Whether sending the message again may succeed. If [`SendError::may_be_stored`], that may store it twice, under
-    /// two message ids.
+    pub(super) fn after(attempts: Vec<Attempt>, error: Error) -> SendError {
+        SendError { error, attempts, unconfirmed: Vec::new() }
+    }
+
+    /// Whether sending the message again may succeed. If [`SendError::may_be_stored`], that may store it twice, unless
+    /// it has [an id](crate::client::Message::id) and the topic de-duplicates.
     pub fn retryable(&self) -> bool {
         self.error.retryable()
     }
 
-    /// Whether a broker may have stored the message despite the error: it did not respond, or responded with
-    /// `SYSTEM_ERROR`, which RocketMQ brokers also return for stored messages. `false` means that it is certainly not
-    /// stored.
+    /// Whether a broker may have stored the message despite the error: it did not respond, did not confirm it, or
+    /// responded with `SYSTEM_ERROR`, which RocketMQ brokers also return for stored messages. `false` means that it is
+    /// certainly not stored.
     pub fn may_be_stored(&self) -> bool {
         self.attempts.iter().any(|attempt| match &attempt.error {
             Error::Refused { code, .. } => !certainly_not_stored(*code),
@@ -97,7 +114,7 @@ impl SendError {
 
 impl From<Error> for SendError {
     fn from(error: Error) -> SendError {
-        SendError { error, attempts: Vec::new() }
+        SendError::after(Vec::new(), error)
     }
 }
 
@@ -129,14 +146,14 @@ mod tests {
             Attempt { broker: "a".into(), took, error: late },
             Attempt { broker: "b".into(), took: Duration::from_millis(2), error: refused.clone() },
         ];
-        let error = SendError { error: refused, attempts };
+        let error = SendError::after(attempts, refused);
         let text = "b:1 refused: busy (code 2, SYSTEM_BUSY) (2 attempts: a 1500 ms, b 2 ms); the message may be stored";
         assert_eq!(error.to_string(), text);
         assert!(error.retryable() && error.may_be_stored());
         assert!(!SendError::from(Error::Closed).may_be_stored());
         let refused = |code| {
             let error = Error::Refused { address: "a:1".into(), code, reason: None, remark: "no".into() };
-            SendError { attempts: vec![Attempt { broker: "a".into(), took, error: error.clone() }], error }
+            SendError::after(vec![Attempt { broker: "a".into(), took, error: error.clone() }], error)
         };
         assert!(refused(1).may_be_stored(), "Apache's broker says so, too, when it does not know");
         assert!(!refused(2).may_be_stored() && !refused(13).may_be_stored());

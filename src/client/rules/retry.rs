@@ -64,7 +64,7 @@ impl Attempts {
         Some(if self.left > 0 && other_brokers && !self.fixed { time / 2 } else { time })
     }
 
-    /// Stops counting the last attempt, which stored nothing because the replica group is changing its master.
+    /// Stops counting the last attempt, which reached no master. It has used up only time.
     pub(crate) fn refund(&mut self) {
         self.left = self.left.saturating_add(1);
         self.made = self.made.saturating_sub(1);

@@ -112,7 +112,7 @@ settings! {
     /// Maximum delay of a scheduled message, in seconds.
     timer_max_delay_sec: u64 = 259_200, live, unit("s");
     /// Allow producers to recall scheduled messages.
-    recall_message_enable: bool = false, live;
+    recall_message_enable: bool = true, live;
 
     // Consuming.
     /// Hold an empty pull until a message arrives or the client's timeout ends (long polling).
@@ -165,7 +165,8 @@ settings! {
     // Transactions.
     /// Refuse transactional (half) messages.
     reject_transaction_message: bool = false, live;
-    /// Age of a half message at its first back-check, in ms, unless the message sets its own.
+    /// Age from which a half message is back-checked, in ms, unless the message sets its own. The back-check comes with
+    /// the next round; see `transactionCheckInterval`.
     transaction_time_out: u64 = 6_000, live, unit("ms");
     /// Back-checks of one transaction before the broker gives up on it. With the default, it never does.
     transaction_check_max: u32 = crate::config::NO_CHECK_MAX, live;

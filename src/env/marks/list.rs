@@ -353,6 +353,8 @@ pub const MARKS: &[&str] = &[
     // docs/transactions.md
     "nobody was there to be asked about a transaction",
     "a back-check waited for its sender",
+    "a back-check met its running transaction",
+    "a transaction waited for an earlier one of its key",
     "a producer could not end a transaction",
     "a producer is asked about a transaction",
     "a commit is about to be appended",

@@ -189,6 +189,8 @@ fn write(
         region: Some(settings.send.region.as_str().into()),
         trace_on: Some(settings.send.trace_on),
         batch_uniq_id: None,
+        is_duplicate: sent.is_duplicate.then_some(true),
+        takes_turns: sent.takes_turns.then_some(true),
     };
     let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| header.encode(ext));
     frame.finish(out);

@@ -75,6 +75,8 @@ pub(super) struct PendingResponse<R> {
     pub unique_key: Range<usize>,
     /// The handle with which the producer can recall the message, if it is a timed message.
     pub recall_handle: Option<Box<str>>,
+    /// Whether it is a half message with an order key.
+    pub takes_turns: bool,
 }
 
 /// A send whose records are in the batch.
@@ -83,6 +85,7 @@ struct Added {
     unique_key: Range<usize>,
     counters: Arc<TopicCounters>,
     recall_handle: Option<Box<str>>,
+    takes_turns: bool,
 }
 
 impl<R: ReplyToken> SendBatch<R> {
@@ -129,9 +132,17 @@ impl<R: ReplyToken> SendBatch<R> {
             self.add_single(writer, settings, queues, message, topic, retry)
         };
         match added {
-            Ok(Added { queue_id, unique_key, counters, recall_handle }) => {
+            Ok(Added { queue_id, unique_key, counters, recall_handle, takes_turns }) => {
                 let records = items..self.records.items.len();
-                self.responses.push(PendingResponse { reply, records, queue_id, counters, unique_key, recall_handle });
+                self.responses.push(PendingResponse {
+                    reply,
+                    records,
+                    queue_id,
+                    counters,
+                    unique_key,
+                    recall_handle,
+                    takes_turns,
+                });
                 Ok(())
             }
             Err(error) => {
@@ -210,7 +221,9 @@ impl<R: ReplyToken> SendBatch<R> {
             let origin = origin.filter(|origin| writer.tables.topic_directory.get(origin).is_some());
             node.count_dead_letter(origin.unwrap_or(request.topic), group);
         }
-        Ok(Added { queue_id: plan.reply_queue_id, unique_key, counters, recall_handle })
+        let takes_turns = plan.target == Target::Half
+            && properties::find(request.properties, properties::TRANSACTION_ORDER_KEY).is_some();
+        Ok(Added { queue_id: plan.reply_queue_id, unique_key, counters, recall_handle, takes_turns })
     }
 
     /// Encodes a client's batch message. Its records are stored contiguously, all or none.
@@ -282,7 +295,7 @@ impl<R: ReplyToken> SendBatch<R> {
         let start = self.unique_keys.len();
         self.unique_keys.push_str(plan.unique_key.unwrap_or_default());
         let unique_key = start..self.unique_keys.len();
-        Ok(Added { queue_id: plan.queue_id, unique_key, counters, recall_handle: None })
+        Ok(Added { queue_id: plan.queue_id, unique_key, counters, recall_handle: None, takes_turns: false })
     }
 
     /// Appends the message's UNIQ_KEY to `unique_keys`, generating one if it has none. Returns the key's range.

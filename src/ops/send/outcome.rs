@@ -28,6 +28,10 @@ pub(crate) struct Sent<'a> {
     pub unique_key: &'a str,
     /// The handle with which the producer can recall a timed message.
     pub recall_handle: Option<Cow<'a, str>>,
+    /// Whether de-duplication has stored nothing, so that the other fields are those of the first send.
+    pub is_duplicate: bool,
+    /// Whether it is a half message with an order key.
+    pub takes_turns: bool,
     results: &'a [AppendResult],
 }
 
@@ -119,7 +123,9 @@ fn sent<'a, R>(
         queue_id = 0;
     }
     let recall_handle = response.recall_handle.as_deref().and_then(|handle| handle_of(handle, repeated));
-    Ok(Sent { durability, queue_id, queue_offset, unique_key, recall_handle, results })
+    let is_duplicate = repeated.is_some();
+    let takes_turns = response.takes_turns;
+    Ok(Sent { durability, queue_id, queue_offset, unique_key, recall_handle, is_duplicate, takes_turns, results })
 }
 
 /// Returns the recall handle for a send's response. For a deduplicated send, the handle has the original's delivery

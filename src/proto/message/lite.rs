@@ -8,6 +8,8 @@ use super::RecordView;
 use super::names::LMQ_PREFIX;
 use super::properties::{INNER_MULTI_DISPATCH, INNER_MULTI_QUEUE_OFFSET};
 
+/// The group attribute that names the parent topic whose lite topics the group consumes.
+pub(crate) const BIND_TOPIC: &str = "lite.bind.topic";
 pub(crate) const NAME_BYTES_MAX: usize = 64;
 /// The error message for an invalid name.
 pub(crate) const NAME_RULE: &str = "the name of a lite topic has 1 to 64 letters, digits, `_` or `-`";

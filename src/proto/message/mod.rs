@@ -14,6 +14,7 @@ pub mod hash;
 pub mod ids;
 pub(crate) mod lite;
 pub mod names;
+pub mod op;
 pub(crate) mod packed;
 pub mod properties;
 pub mod recall_handle;

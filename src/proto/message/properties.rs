@@ -57,6 +57,8 @@ pub const TRANSACTION_ID: &str = "__transactionId__";
 pub(crate) const TRANSACTION_RECEIPT: &str = "TRAN_RECEIPT";
 /// The client id of a half message's sender, which gets its back-checks. The commit removes it. metaq only.
 pub(crate) const TRANSACTION_SENDER: &str = "TRAN_SENDER";
+/// The key by which a half message's transaction waits for earlier ones. The commit removes it. metaq only.
+pub(crate) const TRANSACTION_ORDER_KEY: &str = "TRAN_ORDER_KEY";
 /// The number of back-checks of a half message.
 pub const TRANSACTION_CHECK_TIMES: &str = "TRANSACTION_CHECK_TIMES";
 /// The age in seconds below which a half message gets no back-check.

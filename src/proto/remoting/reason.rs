@@ -42,11 +42,19 @@ pub enum Reason {
     GroupRetired,
     /// Another broker is registered with this name and id.
     NameTaken,
+    /// An earlier transaction with the same order key is still open.
+    TransactionWaits,
+    /// The transaction has ended, and not as the request says.
+    TransactionDecided,
+    /// The transaction has ended, and the broker no longer remembers how.
+    DecisionForgotten,
+    /// The broker does not have the half message that the request names.
+    NoHalfMessage,
 }
 
 impl Reason {
     /// The names on the wire. They never change, and docs/compatibility.md lists them.
-    pub(crate) const NAMES: [(Reason, &'static str); 17] = [
+    pub(crate) const NAMES: [(Reason, &'static str); 21] = [
         (Reason::Unauthenticated, "UNAUTHENTICATED"),
         (Reason::LacksRight, "LACKS_RIGHT"),
         (Reason::NoRights, "NO_RIGHTS"),
@@ -64,6 +72,10 @@ impl Reason {
         (Reason::UnsafePromotion, "UNSAFE_PROMOTION"),
         (Reason::GroupRetired, "GROUP_RETIRED"),
         (Reason::NameTaken, "NAME_TAKEN"),
+        (Reason::TransactionWaits, "TRANSACTION_WAITS"),
+        (Reason::TransactionDecided, "TRANSACTION_DECIDED"),
+        (Reason::DecisionForgotten, "DECISION_FORGOTTEN"),
+        (Reason::NoHalfMessage, "NO_HALF_MESSAGE"),
     ];
 
     pub(crate) fn name(self) -> &'static str {

@@ -2,7 +2,7 @@
 //!
 //! The table holds a bounded number of recent message ids (UNIQ_KEY), each for its topic's deduplication window. The
 //! log writer checks it right before it assigns offsets, so the check cannot race with another send. An id counts only
-//! while its message exists: after expiry or the topic's deletion, the send is stored again.
+//! while its message exists: after expiry, the topic's deletion or a half message's rollback, the send is stored again.
 //!
 //! The table is in memory and derived: [`rebuild`](rebuild::rebuild) makes it from the queues of topics that have a window.
 //! A key takes about 130 bytes, and once the table has grown nothing is allocated.
@@ -30,6 +30,7 @@ pub struct UniqueSend {
     key: (u64, u64),
     /// The hash of the topic's name.
     topic: u64,
+    /// 0 only for a [rollback](UniqueSend::rollback).
     window_ms: u32,
     /// The queue id for the send's response. A delayed, timed or half message is stored in a different queue.
     queue_id: u32,
@@ -58,6 +59,17 @@ impl UniqueSend {
         UniqueSend::known_by(topic, (unique_key, group), window_ms, queue_id)
     }
 
+    /// The key for a rollback's op record. That record is always stored, and removes its half message's key from the
+    /// table: a later send with this key is a new transaction, which may commit.
+    pub fn rollback(group: &str, topic: &str, unique_key: &str) -> UniqueSend {
+        let key = key_of(topic, (unique_key, group));
+        UniqueSend { key, topic: hash(topic), window_ms: 0, queue_id: 0, out_ms: None }
+    }
+
+    fn is_rollback(&self) -> bool {
+        self.window_ms == 0
+    }
+
     /// Adds the delivery time of a timed message.
     pub fn due(self, out_ms: i64) -> UniqueSend {
         UniqueSend { out_ms: Some(out_ms), ..self }
@@ -65,15 +77,18 @@ impl UniqueSend {
 
     fn known_by(topic: &str, name: impl Hash, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
         let window_ms = u32::try_from(window_ms.min(WINDOW_MS_MAX)).ok().filter(|window| *window > 0)?;
-        let half = |number: u8| hash((number, topic, &name));
         Some(UniqueSend {
-            key: (half(0), half(1)),
+            key: key_of(topic, name),
             topic: hash(topic),
             window_ms,
             queue_id: u32::try_from(queue_id).ok()?,
             out_ms: None,
         })
     }
+}
+
+fn key_of(topic: &str, name: impl Hash) -> (u64, u64) {
+    (hash((0_u8, topic, &name)), hash((1_u8, topic, &name)))
 }
 
 fn hash(value: impl Hash) -> u64 {
@@ -157,9 +172,13 @@ impl Deduplication {
         group.iter().filter_map(move |item| self.find(item, now)).map(Entry::result)
     }
 
-    /// Remembers the result of a stored item, if it has a deduplication key.
+    /// Remembers the result of a stored item, if it has a deduplication key. A rollback removes its key instead.
     pub(super) fn remember(&mut self, item: &AppendItem, stored: &Stored) {
         let Some(send) = item.unique else { return };
+        if send.is_rollback() {
+            self.places.remove(&send.key);
+            return;
+        }
         let queue = Arc::clone(&item.queue);
         let len = item.len as u32;
         let offset = stored.queue_offset;
@@ -181,7 +200,7 @@ impl Deduplication {
     }
 
     fn find(&self, item: &AppendItem, now: Millis) -> Option<&Entry> {
-        let send = item.unique?;
+        let send = item.unique.filter(|send| !send.is_rollback())?;
         let at = self.places.get(&send.key)?.checked_sub(self.first)?;
         let entry = self.entries.get(usize::try_from(at).ok()?)?;
         debug_invariant!(entry.send.key == send.key, "INV-DUP-1: a key leads to the record of another key");

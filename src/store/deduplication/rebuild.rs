@@ -1,12 +1,13 @@
 //! Rebuilds the deduplication table from stored messages, when a broker starts or becomes the master.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
 use super::{Deduplication, Entry, UniqueSend, WINDOW_MS_MAX};
 use crate::env::{Canary, Millis};
-use crate::proto::message::record::{self, BodyCrc, Parsed};
+use crate::proto::message::op::{OP_FLAG_ROLLBACK, named_by_op};
+use crate::proto::message::record::{self, BodyCrc, Parsed, RecordView};
 use crate::proto::message::{properties, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::consume_queue::ConsumeQueue;
@@ -28,7 +29,8 @@ pub struct Windows<F> {
 const WAITING: [&str; 3] = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC, system::TRANS_HALF_TOPIC];
 
 /// Builds the deduplication table from the newest `keys_max` sends within their topics' windows. Reads only the queues
-/// of topics with a window, and those of delayed, timed and half messages. Unconfirmed records are included, because a
+/// of topics with a window, those of delayed, timed and half messages, and the op records.
+/// Unconfirmed records are included, because a
 /// broker that becomes the master will confirm them.
 ///
 /// # Errors
@@ -39,6 +41,18 @@ pub fn rebuild(
     keys_max: usize,
     now: Millis,
 ) -> Result<Deduplication, StoreError> {
+    let since = |window_ms: i64| now.plus(-window_ms.min(WINDOW_MS_MAX));
+    let mut rolled_back = BTreeSet::new();
+    if windows.longest_ms > 0 {
+        for queue in store.queues_of(system::TRANS_OP_HALF_TOPIC) {
+            each_record(store, &queue, since(windows.longest_ms), keys_max, |op, _, _| {
+                if op.flag() == OP_FLAG_ROLLBACK {
+                    rolled_back.extend(named_by_op(op.body()));
+                }
+            })?;
+        }
+    }
+
     let mut newest = Newest { sends: BinaryHeap::new(), max: keys_max };
     for topic in store.topics() {
         let window = match WAITING.contains(&&*topic) {
@@ -46,19 +60,65 @@ pub fn rebuild(
             true => windows.longest_ms,
             false => (windows.of)(&topic),
         };
-        if window > 0 {
-            for queue in store.queues_of(&topic) {
-                newest.read(store, &queue, now.plus(-window.min(WINDOW_MS_MAX)), &windows.of)?;
-            }
+        if window <= 0 {
+            continue;
+        }
+        for queue in store.queues_of(&topic) {
+            each_record(store, &queue, since(window), keys_max, |record, offset, physical| {
+                if let Some((send, stored)) = unique_send(record, &windows.of) {
+                    let queue = Arc::clone(&queue);
+                    newest.add(Entry { send, queue, offset, physical, len: record.total_size(), stored });
+                } else if &*topic == system::TRANS_HALF_TOPIC && rolled_back.contains(&offset) {
+                    // An op record may list only the copies that back-checks have made of a half message.
+                    let sent =
+                        properties::find_number(&record.properties(), properties::TRANSACTION_PREPARED_QUEUE_OFFSET);
+                    rolled_back.extend(sent.map(QueueOffset));
+                }
+            })?;
         }
     }
+
+    let half_queues = store.queues_of(system::TRANS_HALF_TOPIC);
     let mut table = Deduplication::new(keys_max);
     for Reverse(Found { entry, .. }) in newest.sends.into_sorted_vec().into_iter().rev() {
-        if !entry.is_over(now) {
+        let is_half = half_queues.iter().any(|queue| Arc::ptr_eq(queue, &entry.queue));
+        let is_rolled_back = is_half && rolled_back.contains(&entry.offset);
+        if !entry.is_over(now) && !is_rolled_back {
             table.push(entry);
         }
     }
     Ok(table)
+}
+
+/// Passes the newest `records_max` records of `queue` that were stored since `since` to `take`, with their places.
+fn each_record(
+    store: &Store,
+    queue: &Arc<ConsumeQueue>,
+    since: Millis,
+    records_max: usize,
+    mut take: impl FnMut(&RecordView<'_>, QueueOffset, PhysicalOffset),
+) -> Result<(), StoreError> {
+    let found = store.offset_by_time(queue, since, Boundary::Lower)?;
+    let end = queue.next();
+    let mut next = found.0.max(end.saturating_sub(records_max as u64));
+    let mut entries = Vec::new();
+    let mut bytes = Vec::new();
+    while next < end {
+        store.entries_unconfirmed_too(queue, QueueOffset(next), BLOCK, &mut entries)?;
+        for (offset, entry) in entries.drain(..) {
+            bytes.clear();
+            match store.stored_record_at(entry.physical, &mut bytes) {
+                // The record is corrupt, so a retry of its send should be stored again.
+                Err(StoreError::NoRecord { .. }) => continue,
+                read => read?,
+            }
+            if let Ok(Parsed::Record(record)) = record::parse(&bytes, BodyCrc::Trust) {
+                take(&record, offset, entry.physical);
+            }
+        }
+        next += BLOCK as u64;
+    }
+    Ok(())
 }
 
 /// A bounded heap of the newest sends, with the oldest on top.
@@ -68,40 +128,6 @@ struct Newest {
 }
 
 impl Newest {
-    fn read(
-        &mut self,
-        store: &Store,
-        queue: &Arc<ConsumeQueue>,
-        since: Millis,
-        window_ms: &impl Fn(&str) -> i64,
-    ) -> Result<(), StoreError> {
-        let found = store.offset_by_time(queue, since, Boundary::Lower)?;
-        let end = queue.next();
-        let mut next = found.0.max(end.saturating_sub(self.max as u64));
-        let mut entries = Vec::new();
-        let mut bytes = Vec::new();
-        while next < end {
-            entries.clear();
-            store.entries_unconfirmed_too(queue, QueueOffset(next), BLOCK, &mut entries)?;
-            for (offset, entry) in entries.drain(..) {
-                bytes.clear();
-                match store.stored_record_at(entry.physical, &mut bytes) {
-                    // The record is corrupt, so a retry of its send should be stored again.
-                    Err(StoreError::NoRecord { .. }) => continue,
-                    read => read?,
-                }
-                if let Some((send, stored)) = unique_send(&bytes, window_ms) {
-                    let queue = Arc::clone(queue);
-                    let len = bytes.len() as u32;
-                    let physical = entry.physical;
-                    self.add(Entry { send, queue, offset, physical, len, stored });
-                }
-            }
-            next += BLOCK as u64;
-        }
-        Ok(())
-    }
-
     fn add(&mut self, entry: Entry) {
         self.sends.push(Reverse(Found { physical: entry.physical, entry }));
         if self.sends.len() > self.max {
@@ -140,8 +166,7 @@ impl Ord for Found {
 ///
 /// Returns `None` for records that the broker wrote itself: delivered or committed copies, retries, half messages
 /// rewritten for a back-check, rolled timed messages, and recalls.
-fn unique_send(bytes: &[u8], window_ms: &impl Fn(&str) -> i64) -> Option<(UniqueSend, Millis)> {
-    let Ok(Parsed::Record(message)) = record::parse(bytes, BodyCrc::Trust) else { return None };
+fn unique_send(message: &RecordView<'_>, window_ms: &impl Fn(&str) -> i64) -> Option<(UniqueSend, Millis)> {
     let topic = message.topic();
     let text = message.properties();
     let property = |name| properties::find(&text, name);

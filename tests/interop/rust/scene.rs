@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::client::{
-    Action, Client, ConsumeFrom, Durability, Message, Producer, PushConsumer, PushConsumerBuilder, Received, Sent,
+    Action, Client, ConsumeFrom, Message, Producer, PushConsumer, PushConsumerBuilder, Received, Sent,
 };
 use metaq::env::real;
 use parking_lot::Mutex;
@@ -141,9 +141,7 @@ pub fn body(message: &Arc<Received>) -> String {
 }
 
 pub fn sent(result: Result<Sent, metaq::client::SendError>) -> Sent {
-    let sent = result.unwrap();
-    assert_eq!(sent.durability, Durability::AsAsked);
-    sent
+    result.unwrap()
 }
 
 /// Sends `name0`, `name1`, … and returns these bodies.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use metaq::client::{ConsumeFrom, Durability, Message, Producer};
+use metaq::client::{ConsumeFrom, Message, Producer};
 use metaq::env::real;
 use metaq::proto::body::{BrokerData, ClusterInfo, HaClientRuntimeInfo, HaRuntimeInfo, to_vec};
 use metaq::proto::remoting::requests::PromoteBrokerResponse;
@@ -24,11 +24,7 @@ async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTre
             return;
         }
         let body = format!("{name}-{n}");
-        if producer
-            .send(Message::new("Orders", body.clone()))
-            .await
-            .is_ok_and(|sent| sent.durability == Durability::AsAsked)
-        {
+        if producer.send(Message::new("Orders", body.clone())).await.is_ok() {
             acknowledged.lock().insert(body);
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use metaq::client::{Action, ConsumeFrom, Durability, Message, Producer};
+use metaq::client::{Action, ConsumeFrom, Message, Producer};
 use parking_lot::Mutex;
 
 use super::group::Group;
@@ -22,8 +22,7 @@ async fn load(producer: Arc<Producer>, name: usize, sent: Arc<Mutex<BTreeSet<Str
             return;
         }
         let body = format!("{name}-{n}");
-        let answer = producer.send(Message::new("Orders", body.clone())).await.unwrap();
-        assert_eq!(answer.durability, Durability::AsAsked, "{body}");
+        producer.send(Message::new("Orders", body.clone())).await.unwrap();
         sent.lock().insert(body);
     }
 }

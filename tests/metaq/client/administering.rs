@@ -106,3 +106,39 @@ async fn nothing_is_reset_or_deleted_past_a_broker_without_a_master() {
     assert_eq!(admin.reset_queue("billing", &queue, 0).await, refusal);
     assert_eq!(admin.delete_topic("Orders").await, refusal);
 }
+
+#[tokio::test]
+async fn no_call_strands_the_messages_of_a_topic() {
+    let cluster = Cluster::with_orders(1, 4).await;
+    let client = cluster.client();
+    let admin = client.admin();
+    send(&client.producer("pg").start().unwrap(), "Orders", 0..4).await;
+    admin.put_topic(&TopicConfig::new("Orders", 4, 4)).await.unwrap();
+    let before = admin.topic_configs("Orders").await.unwrap();
+
+    assert_eq!(admin.create_topic("Orders", 2).await, Err(Error::TopicExists { topic: "Orders".into(), queues: 4 }));
+    admin.create_topic("Orders", 4).await.unwrap();
+    let unread = TopicConfig { write_queue_nums: 8, ..TopicConfig::new("Orders", 4, 6) };
+    for config in [TopicConfig::new("Orders", 2, 6), unread] {
+        assert!(matches!(admin.put_topic(&config).await, Err(Error::Invalid(_))), "{config:?}");
+    }
+    let one_queue = [("broker-a".to_owned(), 1)].into();
+    assert!(matches!(admin.fix_queues("Orders", &one_queue).await, Err(Error::Invalid(_))));
+    assert_eq!(admin.topic_configs("Orders").await.unwrap(), before, "it is still read-only");
+}
+
+#[tokio::test]
+async fn groups_and_offsets_have_the_guards_of_their_commands() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let admin = cluster.client().admin();
+    let attributes = [("+lite.bind.topic".to_owned(), "Orders".to_owned())].into();
+    admin.put_group(&SubscriptionGroupConfig { attributes, ..SubscriptionGroupConfig::new("lite") }).await.unwrap();
+    let refusals = [
+        admin.put_group(&SubscriptionGroupConfig::new("CID_RMQ_SYS_TRANS")).await,
+        admin.put_group(&SubscriptionGroupConfig::new(&"g".repeat(121))).await,
+        admin.delete_group("CID_RMQ_SYS_TRANS", true).await,
+        admin.reset("cg", "Orders", ResetTo::Time(std::time::SystemTime::now() + LIMIT)).await.map(drop),
+        admin.clone_offsets("lite", "copy", Some("Orders")).await,
+    ];
+    assert!(refusals.iter().all(|refusal| matches!(refusal, Err(Error::Invalid(_)))), "{refusals:?}");
+}

@@ -48,15 +48,16 @@ async fn keys_stay_in_their_queues_while_a_broker_is_away() {
     })
     .await;
     let during = producer(&cluster);
-    for key in &keys {
-        match during.send_ordered(Message::new("Orders", "2"), key).await {
+    // A send to the broker that is away waits for it until its timeout.
+    let sends = keys.iter().map(|key| during.send_ordered(Message::new("Orders", "2"), key));
+    for (key, sent) in keys.iter().zip(futures::future::join_all(sends).await) {
+        match sent {
             Ok(sent) => assert_eq!(sent.queue, homes[key]),
             Err(_) => assert_eq!(homes[key].broker_name, "broker-b", "it is the one that is away"),
         }
     }
-    admin.unfix_queues("Orders").await.unwrap();
-    let sent = producer(&cluster).send_with(Message::new("Orders", "3"), |queues, _| queues.len() - 1).await.unwrap();
-    assert_eq!((&*sent.queue.broker_name, sent.queue.queue_id), ("broker-a", 1), "two queues are left");
+    admin.unfix_queues("Orders").await.unwrap_err();
+    assert_eq!(producer(&cluster).queues("Orders").await.unwrap().len(), 4, "no key has moved");
 }
 
 #[tokio::test]

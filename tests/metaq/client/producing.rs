@@ -7,7 +7,7 @@ use metaq::client::{AutoBatch, Client, Durability, Error, Message, MessageQueue}
 use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
 use metaq::proto::remoting::{Command, Response, request, response};
 
-use crate::support::{Cluster, LIMIT, ScriptedServer, bodies, pull_command, route, sent_response};
+use crate::support::{Cluster, LIMIT, ScriptedServer, bodies, free_port, pull_command, route, sent_response};
 
 #[tokio::test]
 async fn a_message_arrives_as_it_was_sent() {
@@ -16,7 +16,7 @@ async fn a_message_arrives_as_it_was_sent() {
     let producer = client.producer("pg").start().unwrap();
     let message = Message::new("Orders", "a book").tag("paid").key("k1").key("k2").property("region", "eu").flag(7);
     let sent = producer.send(message).await.unwrap();
-    assert_eq!((sent.durability, sent.offset, sent.failed_attempts.len()), (Durability::AsAsked, 0, 0));
+    assert_eq!((sent.is_duplicate, sent.offset, sent.failed_attempts.len()), (false, 0, 0));
 
     let broker = cluster.broker(0).client().await;
     let mut pull = pull_command("cg", "Orders", 0, LIMIT);
@@ -33,7 +33,7 @@ async fn a_message_arrives_as_it_was_sent() {
 
 #[tokio::test]
 async fn a_message_with_a_time_can_be_taken_back_until_it_comes() {
-    let cluster = Cluster::start(1, "recallMessageEnable=true\n").await;
+    let cluster = Cluster::start(1, "").await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     let sent = producer.send(Message::new("Orders", "a reminder").delay(Duration::from_secs(60))).await.unwrap();
@@ -57,6 +57,10 @@ async fn what_cannot_be_sent_is_refused_here() {
         Message::new("Orders", "a").property("", "b"),
         Message::new("Orders", "a").property("a", "b\u{1}c"),
         Message::new("Orders", "a").property("UNIQ_KEY", "mine"),
+        Message::new("Orders", "a").key("order 17"),
+        Message::new("Orders", "a").id(""),
+        Message::new("Orders", "a").id("order 17"),
+        Message::new("Orders", "a").id("x".repeat(129)),
         // Regression test: properties of 40,000 bytes were stored damaged.
         Message::new("Orders", "a").property("p", &long),
     ] {
@@ -156,16 +160,61 @@ async fn ordered_sends_are_repeated_only_where_nothing_was_stored() {
 }
 
 #[tokio::test]
-async fn stored_but_less_safe_than_asked_is_no_error() {
+async fn an_unconfirmed_message_is_an_error_that_says_where_it_is() {
     for (code, durability) in
         [(10, Durability::NotFlushed), (12, Durability::NotReplicated), (11, Durability::NoReplica)]
     {
         let server = ScriptedServer::start(move |_| Some(Response { code, ..sent_response() })).await;
         let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
         let client = Client::new(&nameserver.address).unwrap();
-        let sent = client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
-        assert_eq!((sent.durability, sent.offset), (durability, 7));
+        let producer = client.producer("pg").auto_batch(AutoBatch::default()).start().unwrap();
+        let send = || producer.send(Message::new("Orders", "a"));
+        let (first, second) = tokio::join!(send(), send());
+        for (error, offset) in [(first.unwrap_err(), 7), (second.unwrap_err(), 8)] {
+            assert_eq!(error.error, Error::Unconfirmed { address: server.address.clone(), durability });
+            assert_eq!(Vec::from_iter(error.unconfirmed.iter().map(|sent| sent.offset)), [offset]);
+            assert!(error.may_be_stored() && error.attempts.len() == 1, "{error}");
+        }
     }
+}
+
+#[tokio::test]
+async fn every_kind_of_send_stores_a_chosen_id_once() {
+    let cluster = Cluster::start(2, "deduplicationWindowMs=600000\n").await;
+    cluster.make_topic("Orders", 2).await;
+    let send_all = async |client: Client| {
+        let producer = client.producer("pg").auto_batch(AutoBatch::default()).start().unwrap();
+        let message = |id: &str| Message::new("Orders", "a").id(id);
+        let (one, other) = tokio::join!(producer.send(message("one")), producer.send(message("other")));
+        let mut all = vec![one.unwrap(), other.unwrap()];
+        all.push(producer.send_ordered(message("ordered"), "key").await.unwrap());
+        all.push(producer.send(message("timed").delay(Duration::from_secs(600))).await.unwrap());
+        all.extend(producer.send_batch(vec![message("first"), message("second")]).await.unwrap());
+        producer.send_batch(vec![message("same"), message("same")]).await.unwrap_err();
+        all
+    };
+    let first = send_all(cluster.client()).await;
+    let ids = Vec::from_iter(first.iter().map(|sent| &sent.message_id));
+    assert_eq!(ids, ["one", "other", "ordered", "timed", "first", "second"]);
+    for (first, again) in first.iter().zip(send_all(cluster.client()).await) {
+        assert_eq!((first.is_duplicate, again.is_duplicate), (false, true), "{}", first.message_id);
+        assert_eq!((&first.queue, first.offset), (&again.queue, again.offset));
+    }
+}
+
+#[tokio::test]
+async fn an_attempt_that_reaches_no_broker_uses_up_only_time() {
+    let away = format!("127.0.0.1:{}", free_port());
+    let back = ScriptedServer::start(|_| Some(sent_response())).await;
+    let (before, after) = (away.clone(), back.address.clone());
+    // The route is fetched again after 500 ms, which is later than the third attempt.
+    let say = move |asked| route([("a", 0, if asked == 0 { &*before } else { &*after })].into_iter());
+    let nameserver = ScriptedServer::nameserver_saying("Orders", say).await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let producer = client.producer("pg").timeout(LIMIT).start().unwrap();
+    let sent = producer.send_ordered(Message::new("Orders", "a"), "key").await.unwrap();
+    let [attempt] = &sent.failed_attempts[..] else { panic!("{sent:?}") };
+    assert!(matches!(&attempt.error, Error::Unreachable { address, .. } if *address == away), "{attempt:?}");
 }
 
 #[tokio::test]
@@ -269,6 +318,7 @@ async fn sends_may_be_given_up() {
         tokio::time::timeout(Duration::from_millis(200), producer.send(Message::new("Orders", "first"))).await;
     assert!(given_up.is_err());
     producer.send(Message::new("Orders", "second")).await.unwrap();
+    let producer = client.producer("hasty").timeout(Duration::from_millis(200)).start().unwrap();
     let queue = MessageQueue { topic: "Orders".into(), broker_name: "gone".into(), queue_id: 0 };
     let error = producer.send_to(Message::new("Orders", "x"), &queue).await.unwrap_err();
     assert_eq!(error.error, Error::NoBroker { broker: "gone".into() });

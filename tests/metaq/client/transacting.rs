@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
-use metaq::client::{ConsumeFrom, LocalTransaction, Message, Received, TransactionProducer};
+use metaq::client::{
+    ConsumeFrom, LocalTransaction, Message, MessageQueue, Received, TransactionError, TransactionProducer,
+};
 use metaq::proto::remoting::{Command, Response, Serialization, frame, request, response};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, stored_record};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, sent_response, stored_record};
 
 /// Producers are asked at once and often.
 const EAGER: &str = "transactionTimeOut=0\ntransactionCheckInterval=100\n";
@@ -106,9 +109,13 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
     let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
     let client = metaq::client::Client::new(&nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
-    let done = producer.send(Message::new("Orders", "a"), |_| async { panic!("it must not run") }).await.unwrap();
-    assert_eq!((done.state, done.told), (LocalTransaction::Rollback, Ok(())));
+    // An earlier call may have committed the local transaction of a chosen id, so that one is left to a back-check.
+    for message in [Message::new("Orders", "a"), Message::new("Orders", "a").id("order-17")] {
+        let error = producer.send(message, |_| async { panic!("it must not run") }).await.unwrap_err();
+        assert!(matches!(&error, TransactionError::NotSent(error) if error.unconfirmed.len() == 1), "{error}");
+    }
     let ended = broker.asked(request::END_TRANSACTION);
+    assert_eq!(ended.len(), 1);
     assert_eq!(ended[0].ext("commitOrRollback"), Some("12"));
     assert_eq!(ended[0].ext("tranStateTableOffset"), Some("7"));
     let sent = &broker.asked(request::SEND_MESSAGE_V2)[0];
@@ -207,4 +214,92 @@ async fn a_producer_is_asked_before_it_has_sent_anything() {
     crashed.send("Orders", "done", &[("TRAN_MSG", "true"), ("PGROUP", "order-service")]).await;
     let _producer = producer(&cluster, LocalTransaction::Commit, Arc::default());
     eventually(async || *seen.lock() == ["done"]).await;
+}
+
+#[tokio::test]
+async fn a_slow_commit_is_published_whatever_the_back_check_would_say() {
+    let cluster = Cluster::start(1, EAGER).await;
+    cluster.make_topic("Orders", 1).await;
+    let seen = seen(&cluster).await;
+    let asked = Arc::new(AtomicUsize::new(0));
+    let producer = producer(&cluster, LocalTransaction::Rollback, Arc::clone(&asked));
+    let admin = cluster.client().admin();
+    let halves = MessageQueue { topic: "RMQ_SYS_TRANS_HALF_TOPIC".into(), broker_name: "broker-a".into(), queue_id: 0 };
+    admin.queues("Orders").await.unwrap();
+    let slow = async {
+        // Each back-check adds a copy of the half message.
+        eventually(async || admin.max_offset(&halves).await.unwrap() > 3 || asked.load(Ordering::SeqCst) > 0).await;
+        assert_eq!(asked.load(Ordering::SeqCst), 0);
+        LocalTransaction::Commit
+    };
+    let done = producer.send(Message::new("Orders", "slow"), |_| slow).await.unwrap();
+    assert_eq!(done.told, Ok(()));
+    eventually(async || *seen.lock() == ["slow"]).await;
+}
+
+#[tokio::test]
+async fn a_commit_that_the_broker_overrules_is_an_error() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let one = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let other = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let order = || Message::new("Orders", "a").id("order-17");
+    let overtaken = async {
+        other.send(order(), |_| async { LocalTransaction::Rollback }).await.unwrap();
+        LocalTransaction::Commit
+    };
+    let error = one.send(order(), |_| overtaken).await.unwrap_err();
+    assert!(matches!(error, TransactionError::Overruled { state: LocalTransaction::Commit, .. }), "{error}");
+    assert!(!error.retryable());
+}
+
+#[tokio::test]
+async fn a_key_waits_for_the_transaction_of_a_crashed_process_and_a_repeat_publishes_it_once() {
+    let cluster = Cluster::start(1, "deduplicationWindowMs=600000\ntransactionTimeOut=600000\n").await;
+    cluster.make_topic("Orders", 4).await;
+    let step = |name: &str| Message::new("Orders", name.to_owned()).id(format!("order-17-{name}"));
+    let crashed = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    crashed.send_ordered(step("placed"), "order-17", |_| async { LocalTransaction::Unknown }).await.unwrap();
+    crashed.close().await;
+
+    let hasty = cluster.client().producer("order-service").timeout(Duration::from_secs(1));
+    let hasty = hasty.transactional(|_| async { LocalTransaction::Unknown }).unwrap();
+    let early = hasty.send_ordered(step("paid"), "order-17", |_| async { panic!("it is not its turn") });
+    assert_eq!(early.await.unwrap_err(), TransactionError::Blocked);
+
+    let restarted = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let other = Message::new("Orders", "other");
+    restarted.send_ordered(other, "order-18", |_| async { LocalTransaction::Rollback }).await.unwrap();
+    let mut queue = None;
+    for (name, is_duplicate) in [("placed", true), ("paid", true), ("placed", true), ("shipped", false)] {
+        let done =
+            restarted.send_ordered(step(name), "order-17", |_| async { LocalTransaction::Commit }).await.unwrap();
+        assert_eq!((done.half.is_duplicate, done.told), (is_duplicate, Ok(())), "{name}");
+        assert_eq!(queue.get_or_insert(done.half.queue.clone()), &done.half.queue);
+    }
+    let client = cluster.client();
+    let mut reader =
+        client.reader().assign(Vec::from_iter(queue)).consume_from(ConsumeFrom::First).start().await.unwrap();
+    let ids = Vec::from_iter(reader.poll(LIMIT).await.unwrap().iter().map(|message| message.message_id()));
+    assert_eq!(ids, ["order-17-placed", "order-17-paid", "order-17-shipped"]);
+}
+
+/// This broker does not know order keys, as Apache's does not.
+#[tokio::test]
+async fn a_key_waits_until_a_failed_commit_has_been_repeated() {
+    let ends = AtomicUsize::new(0);
+    let broker = ScriptedServer::start(move |command| {
+        let fails = command.code == request::END_TRANSACTION && ends.fetch_add(1, Ordering::SeqCst) < 2;
+        Some(if fails { Response::error(response::SYSTEM_BUSY, "busy") } else { sent_response() })
+    });
+    let broker = broker.await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
+    let client = metaq::client::Client::new(&nameserver.address).unwrap();
+    let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
+    let placed = producer.send_ordered(Message::new("Orders", "placed"), "key", |_| async { LocalTransaction::Commit });
+    assert!(placed.await.unwrap().told.is_err());
+    let paid = producer.send_ordered(Message::new("Orders", "paid"), "key", |_| async {
+        assert_eq!(broker.asked(request::END_TRANSACTION).len(), 3);
+        LocalTransaction::Commit
+    });
+    assert_eq!(paid.await.unwrap().told, Ok(()));
 }

@@ -101,12 +101,15 @@ async fn a_message_that_is_taken_back_does_not_come() {
 
 #[tokio::test]
 async fn what_cannot_be_taken_back_is_refused_with_rocketmqs_words() {
-    let broker = Broker::start("").await;
+    let broker = Broker::start("recallMessageEnable=false\n").await;
     let client = broker.client().await;
     let answer = client.get(send_command("Orders", "a", &[("TIMER_DELAY_SEC", "60")])).await;
     let handle = answer.ext("recallHandle").unwrap().to_owned();
     let refused = client.ask(recall("Orders", &handle)).await;
-    assert_eq!((refused.code, refused.remark.as_deref()), (16, Some("recall failed, operation is forbidden")));
+    assert_eq!(
+        (refused.code, refused.remark.as_deref()),
+        (16, Some("recall failed, operation is forbidden: recallMessageEnable is false"))
+    );
     assert_eq!(refused.ext("MSG_REGION"), Some("DefaultRegion"));
 
     client.get(update_settings("recallMessageEnable=true")).await;

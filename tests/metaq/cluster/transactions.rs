@@ -453,3 +453,23 @@ async fn back_checks_are_counted_by_the_broker_alone() {
     client.send("Orders", "a", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("TRANSACTION_CHECK_TIMES", "15")]).await;
     client.wait_asked(request::CHECK_TRANSACTION_STATE).await;
 }
+
+#[tokio::test]
+async fn de_duplication_forgets_a_half_message_at_its_rollback_and_not_at_its_commit() {
+    let broker = Broker::start("deduplicationWindowMs=600000\ntransactionTimeOut=600000\n").await;
+    let client = broker.client().await;
+    let send = async |client: &Client, id: &str| {
+        client.send("Orders", "a", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", id)]).await
+    };
+    for (id, decision) in [("committed", 8), ("before", 12), ("after", 12)] {
+        let half = send(&client, id).await;
+        client.get(end_command((half.queue_offset, position(&half)), decision, "pg", Some(id))).await;
+    }
+    assert_eq!(send(&client, "before").await.queue_offset, 3);
+
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    for (id, offset) in [("committed", 0), ("before", 3), ("after", 4)] {
+        assert_eq!(send(&client, id).await.queue_offset, offset, "{id}");
+    }
+}

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use metaq::client::grpc::Channel;
-use metaq::client::{Client, Durability, Message};
+use metaq::client::{Client, Message};
 use metaq::env::real;
 use metaq::proto::grpc::Status;
 
@@ -100,8 +100,7 @@ async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTre
     let mut sent = BTreeSet::new();
     while !stop.load(Ordering::Acquire) {
         let body = sent.len().to_string();
-        let answer = producer.send(Message::new("Orders", body.clone())).await.unwrap();
-        assert_eq!(answer.durability, Durability::AsAsked, "{body}");
+        producer.send(Message::new("Orders", body.clone())).await.unwrap();
         sent.insert(body);
         count.store(sent.len(), Ordering::Release);
         tokio::time::sleep(Duration::from_millis(5)).await;

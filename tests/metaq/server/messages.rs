@@ -69,7 +69,7 @@ async fn a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_deleted() {
     broker.handle().registered().await;
     let library = cluster.client();
     let admin = library.admin();
-    admin.create_topic("shop.orders", 2).await.unwrap();
+    admin.put_topic(&metaq::client::TopicConfig::new("shop.orders", 2, 6)).await.unwrap();
     assert_eq!(admin.topic_stats("shop.orders").await.unwrap().offset_table.len(), 2);
     assert_eq!(admin.create_topic("shop.new", 1).await.unwrap_err().code(), Some(29));
 

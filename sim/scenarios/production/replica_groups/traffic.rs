@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::client::{Action, Client, ConsumeFrom, Durability, Message, OrderlyAction, Received};
+use metaq::client::{Action, Client, ConsumeFrom, Message, OrderlyAction, Received};
 use metaq::proto::grpc::kinds::message_type;
 use parking_lot::{Mutex, MutexGuard};
 
@@ -98,14 +98,10 @@ impl Traffic {
             let message = Message::new(topic, number.to_string());
             let key = format!("remoting {}", keys.next().unwrap_or(0));
             if topic == PLAIN {
-                if producer.send(message).await.is_ok_and(|result| result.durability == Durability::AsAsked) {
+                if producer.send(message).await.is_ok() {
                     self.book().owed.insert(number);
                 }
-            } else if producer
-                .send_ordered(message, &key)
-                .await
-                .is_ok_and(|result| result.durability == Durability::AsAsked)
-            {
+            } else if producer.send_ordered(message, &key).await.is_ok() {
                 self.acknowledged(key, number, began);
             }
         }

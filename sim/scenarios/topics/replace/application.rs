@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{join5, ready};
-use metaq::client::{Action, Client, ConsumeFrom, Durability, LocalTransaction, Message, OrderlyAction, Received};
+use metaq::client::{Action, Client, ConsumeFrom, LocalTransaction, Message, OrderlyAction, Received};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::{EMPTY, IN_ORDER, UNSKIPPED};
@@ -137,15 +137,15 @@ impl App {
             let is_drained = self.book().drained_at.is_some();
             let decision = *random.pick(&[LocalTransaction::Commit, LocalTransaction::Unknown]);
             let sent = match kind {
-                0 | 1 => producer.send_ordered(message, &(number % KEYS).to_string()).await,
-                3 => producer.send(message.delay_level(random.between(1, 4) as u8)).await,
+                0 | 1 => producer.send_ordered(message, &(number % KEYS).to_string()).await.ok(),
+                3 => producer.send(message.delay_level(random.between(1, 4) as u8)).await.ok(),
                 4 if !is_drained => {
-                    producer.send(message.delay(Duration::from_millis(random.between(1_000, TIMER_MS_MAX)))).await
+                    producer.send(message.delay(Duration::from_millis(random.between(1_000, TIMER_MS_MAX)))).await.ok()
                 }
-                5 => seller.send(message, |_| ready(decision)).await.map(|done| done.half),
-                _ => producer.send(message).await,
+                5 => seller.send(message, |_| ready(decision)).await.ok().map(|done| done.half),
+                _ => producer.send(message).await.ok(),
             };
-            if let Some(sent) = sent.ok().filter(|sent| sent.durability == Durability::AsAsked) {
+            if let Some(sent) = sent {
                 self.book().sent.insert(number, (topic, sent.queue.broker_name));
             }
             world.sleep(PAUSE).await;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::client::{AutoBatch, Durability, Message, SendError, Sent};
+use metaq::client::{AutoBatch, Message, SendError, Sent};
 
 use super::client_in;
 use super::members::queue_of;
@@ -129,7 +129,6 @@ pub fn produce_gathered(
 
 fn outcome(number: u64, result: Result<Sent, SendError>) -> Event {
     match result {
-        Ok(sent) if sent.durability != Durability::AsAsked => Event::Unknown(number),
         Ok(sent) => Event::Acknowledged(number, (queue_of(&sent.queue), sent.offset as u64)),
         Err(error) if error.may_be_stored() => Event::Unknown(number),
         Err(_) => Event::Refused(number),

@@ -117,8 +117,10 @@ pub struct Habits {
     pub twice: u64,
     /// Of 1,000 decisions, how many are later followed by the opposite decision.
     pub contradict: u64,
-    /// Whether the producers use the client library, which always decides, and sends each decision once at most.
+    /// Whether the producers use the client library, which always decides, and never contradicts itself.
     pub library: bool,
+    /// With the library: the number of order keys that all producers share. With 0, transactions have no order.
+    pub keys: u64,
 }
 
 /// A transactional producer and its machine.

@@ -17,7 +17,7 @@ use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, sys_flag, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::AppendBatch;
+use crate::store::{AppendBatch, UniqueSend};
 
 /// A batch takes no further request once it has this many bytes.
 const APPEND_BYTES: usize = 4 << 20;
@@ -29,6 +29,13 @@ const REQUESTS_MAX: usize = 1024;
 struct Writes {
     batch: AppendBatch,
     ends: Vec<Write>,
+}
+
+impl Writes {
+    /// Whether the batch ends the transaction whose current half message is `half`.
+    fn has_end_of(&self, half: QueueOffset) -> bool {
+        self.ends.iter().any(|write| write.ends.is_some_and(|(ends, _)| ends == half))
+    }
 }
 
 /// One request's part of a batch.
@@ -49,7 +56,7 @@ enum Prepared {
     Written,
     /// The request waits for the next batch, because this one is full or already ends the same transaction.
     Later,
-    /// The request repeats a durable decision, and succeeds without a write.
+    /// The request succeeds without a write: it repeats a durable decision, or gets its turn.
     Done,
 }
 
@@ -93,16 +100,40 @@ impl State {
     async fn prepare(&mut self, request: &TransactionRequest, writes: &mut Writes) -> Result<Prepared, BrokerError> {
         match request {
             TransactionRequest::End { half, group, id, decision, from_check } => {
-                // Retention may have deleted the half message that the request names. Use its rewritten copy in that
-                // case.
-                let ledger = self.ledger.as_ref().filter(|_| half.position < self.log.store.min());
-                let stored = ledger.and_then(|ledger| ledger.current_half(half.offset)).unwrap_or(*half);
+                let stored = self.still_stored(*half);
                 let named = self.named(stored, group, id.as_deref())?;
                 let end = End { id: named, offset: half.offset, from_check: *from_check };
                 self.prepare_end(&end, stored.position, *decision, writes).await
             }
+            TransactionRequest::Turn { half, group, id } => {
+                let named = self.named(self.still_stored(*half), group, id.as_deref())?;
+                self.prepare_turn(&End { id: named, offset: half.offset, from_check: true }, writes)
+            }
             TransactionRequest::Resume { position } => self.prepare_resume(*position, writes),
         }
+    }
+
+    /// The half message that a request names or, if retention has deleted it, its rewritten copy.
+    fn still_stored(&self, half: Place) -> Place {
+        let ledger = self.ledger.as_ref().filter(|_| half.position < self.log.store.min());
+        ledger.and_then(|ledger| ledger.current_half(half.offset)).unwrap_or(half)
+    }
+
+    fn prepare_turn(&self, end: &End, writes: &Writes) -> Result<Prepared, BrokerError> {
+        let Some(ledger) = &self.ledger else { return Err(BrokerError::TransactionOnSlave) };
+        let half = match ledger.on_end(end, self.node.now()) {
+            Verdict::Decide(half) => half,
+            Verdict::Ended(stands) => return Err(has_ended(end, stands)),
+            Verdict::Immune | Verdict::Unknown => return Err(BrokerError::NoHalfMessage),
+        };
+        if writes.has_end_of(half) {
+            return Ok(Prepared::Later);
+        }
+        if ledger.has_earlier(half) || self.log.store.confirmed() < self.doubtful_end {
+            crate::sometimes!("a transaction waited for an earlier one of its key");
+            return Err(BrokerError::TransactionWaits { id: end.id.key.to_string() });
+        }
+        Ok(Prepared::Done)
     }
 
     /// Validates the half message that a commit or rollback names, and returns its transaction.
@@ -147,7 +178,7 @@ impl State {
             }
             Verdict::Unknown => return Err(BrokerError::NoHalfMessage),
         };
-        if writes.ends.iter().any(|write| write.ends.is_some_and(|(ends, _)| ends == half)) {
+        if writes.has_end_of(half) {
             crate::sometimes!("two decisions of a transaction met in one append");
             return Ok(Prepared::Later);
         }
@@ -179,6 +210,10 @@ impl State {
         });
         match unit {
             Ok((counters, item)) => {
+                if decision == Decision::Rollback {
+                    let TransactionId { group, key, .. } = &end.id;
+                    writes.batch.items[item].unique = Some(UniqueSend::rollback(group, end.id.real_topic(), key));
+                }
                 let committed = counters.map(|counters| (items, counters));
                 writes.ends.push(Write { ends: Some((half, decision)), listed, item, committed });
                 Ok(Prepared::Written)
@@ -218,12 +253,8 @@ impl State {
             };
         }
         crate::sometimes!(stands.is_some(), "a decision contradicted the one that stands");
-        let id = end.id.key.to_string();
         self.tables.submit(vec![Effect::Report(Report::LateEnd { id: end.id.clone(), wanted, stands })]);
-        Err(match stands {
-            Some(decision) => BrokerError::TransactionEnded { id, decision },
-            None => BrokerError::TransactionEndedBefore { id },
-        })
+        Err(has_ended(end, stands))
     }
 
     /// Adds the committed message to the batch: a copy of the half message, with its properties, for its real topic.
@@ -246,7 +277,7 @@ impl State {
             queue_id: restore::queue_for(&self.node, &self.tables, &topic, queue_id),
             sys_flag: sys_flag::with_transaction_type(record.sys_flag(), sys_flag::TRANSACTION_COMMIT),
             prepared_transaction_offset: position.0 as i64,
-            edits: &[Edit::Remove(properties::TRANSACTION_SENDER)],
+            edits: &[Edit::Remove(properties::TRANSACTION_SENDER), Edit::Remove(properties::TRANSACTION_ORDER_KEY)],
             ..NewRecord::copy_of(&record, &topic, &text)
         };
         let group = writes.batch.next_group();
@@ -299,6 +330,9 @@ impl State {
         }
         crate::sometimes!(ends.iter().any(|write| write.committed.is_some()), "a commit is about to be appended");
         let outcomes = self.append(batch).await;
+        if outcomes.are_safe().is_err() {
+            self.doubtful_end = self.log.store.end();
+        }
         if ends.iter().any(|write| write.ends.is_none()) {
             self.count_given_up();
         }
@@ -336,6 +370,15 @@ impl State {
             let _ = done.send(stored.and_then(|_| outcomes.are_safe()));
         }
         self.writing.note("store commits and rollbacks", &outcome);
+    }
+}
+
+/// The producer's error for a transaction that has ended, with the outcome `stands` if that is remembered.
+fn has_ended(end: &End, stands: Option<Decision>) -> BrokerError {
+    let id = end.id.key.to_string();
+    match stands {
+        Some(decision) => BrokerError::TransactionEnded { id, decision },
+        None => BrokerError::TransactionEndedBefore { id },
     }
 }
 

@@ -9,7 +9,7 @@ use crate::actors::broker::restore;
 use crate::actors::state::{Log, Node, QueueCache, Tables};
 use crate::broker::delay::real_destination;
 use crate::broker::transaction::{
-    Half, HalfLedger, OP_FLAG_ROLLBACK, Place, Progress, half_of, named_by_op, transaction_of,
+    Half, HalfLedger, OP_FLAG_ROLLBACK, Place, Progress, half_of, named_by_op, order_key_of, transaction_of,
 };
 use crate::broker::{Effect, Report};
 use crate::env::{Canary, Millis, Threshold};
@@ -192,6 +192,7 @@ fn each_half(
                             first: facts.first,
                             checks: facts.checks,
                             immunity_ms: facts.immunity_ms,
+                            order_key: order_key_of(&view.properties()),
                             since: Millis(0),
                         };
                         take(Read { half, age_ms });

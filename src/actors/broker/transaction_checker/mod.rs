@@ -45,7 +45,7 @@ use given_up::{Extents, GivenUp};
 /// records that ended transactions lack.
 const ELECTED_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A request to end or resume a transaction.
+/// A request to end or resume a transaction, or for its turn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionRequest {
     /// Commits or rolls back a transaction (END_TRANSACTION).
@@ -61,6 +61,9 @@ pub enum TransactionRequest {
         /// Whether the request responds to a back-check.
         from_check: bool,
     },
+    /// Asks whether the producer may run its local transaction: the transaction is open, and no earlier one with its
+    /// order key is. It writes nothing. The fields are those of `End`.
+    Turn { half: Place, group: String, id: Option<String> },
     /// Reopens a transaction that was given up, so that it is back-checked again.
     Resume {
         /// The log position of the given-up message in `TRANS_CHECK_MAX_TIME_TOPIC`.
@@ -219,6 +222,9 @@ pub struct State {
     saved: Option<Progress>,
     /// What the number of undecided given-up transactions was last counted from.
     counted: Option<Extents>,
+    /// The log's end after the last decisions whose fsync or replication timed out. No transaction gets its turn until
+    /// that is confirmed, because those decisions can still be lost.
+    doubtful_end: PhysicalOffset,
     save_armed: bool,
     stopped: bool,
     reading: Trouble,
@@ -250,6 +256,7 @@ impl Actor for TransactionChecker {
             progress: FlushedProgress::new(),
             saved: None,
             counted: None,
+            doubtful_end: PhysicalOffset(0),
             save_armed: false,
             stopped: false,
             reading: Trouble::default(),

@@ -26,7 +26,7 @@ impl Protocol for Remoting {
     type Message = Leased;
 
     async fn send(&self, body: Vec<u8>) -> Result<()> {
-        SentMessage::from(self.producer.send(Message::new(&self.topic, body)).await?).check_durability()
+        SentMessage::of(self.producer.send(Message::new(&self.topic, body)).await)?.check_durability()
     }
 
     async fn receive(&self) -> Result<Vec<Leased>> {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::client::{
-    Action, Client, ConsumeFrom, Durability, Error, Message, MessageQueue, OrderlyAction, Producer, PushConsumer,
-    Received, SendError, Sent,
+    Action, Client, ConsumeFrom, Error, Message, MessageQueue, OrderlyAction, Producer, PushConsumer, Received,
+    SendError, Sent,
 };
 use crate::env::Env;
 
@@ -67,14 +67,7 @@ impl Load {
         self.waiting.lock().is_empty()
     }
 
-    fn record_sent(&self, sent: &[Sent]) {
-        // The messages of one send share its status.
-        match sent.first().map(|sent| sent.durability) {
-            None | Some(Durability::AsAsked) => {
-                self.stored.fetch_add(sent.len() as u64, Ordering::Relaxed);
-            }
-            Some(other) => self.send_failed(format!("the status was {other:?}, not SEND_OK")),
-        }
+    fn record_queue(&self, sent: &[Sent]) {
         let mut queues = self.queues.lock();
         if let Some(queue) = sent.first().map(|sent| &sent.queue).filter(|queue| !queues.contains(queue)) {
             queues.insert(queue.clone());
@@ -107,13 +100,17 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
     let mut due = env.clock.monotonic();
     while !load.stop.load(Ordering::Relaxed) {
         let outcome = send(&env, &producer, &load).await;
-        let is_clean_success = |sent: &Sent| sent.durability == Durability::AsAsked && sent.failed_attempts.is_empty();
+        let is_clean_success = |sent: &Sent| sent.failed_attempts.is_empty();
         if !outcome.as_ref().is_ok_and(|sent| sent.iter().all(is_clean_success)) {
             *load.troubled_at.lock() = Some(env.clock.monotonic());
         }
         match outcome {
-            Ok(sent) => load.record_sent(&sent),
+            Ok(sent) => {
+                load.stored.fetch_add(sent.len() as u64, Ordering::Relaxed);
+                load.record_queue(&sent);
+            }
             Err(error) => {
+                load.record_queue(&error.unconfirmed);
                 tracing::debug!(%error, "a send failed");
                 load.send_failed(error.to_string());
                 env.clock.sleep(AFTER_FAILURE).await;

@@ -161,7 +161,10 @@ async fn make_topic(cluster: &Cluster, args: &RunArgs, limit: Duration) -> Resul
         outcome = cluster.admin.queues(&args.topic).await;
         if let Err(Error::NoRoute { .. }) = &outcome {
             // The route reaches the NameServers shortly, so the next attempt finds the queues.
-            outcome = cluster.admin.create_topic(&args.topic, args.queues).await.map(|()| Vec::new());
+            outcome = match cluster.admin.create_topic(&args.topic, args.queues).await {
+                Ok(()) | Err(Error::TopicExists { .. }) => Ok(Vec::new()),
+                Err(error) => Err(error),
+            };
         }
         match &outcome {
             Ok(queues) => !queues.is_empty(),

@@ -78,6 +78,8 @@ pub async fn reply(call: &Call) -> Result<Response, Refused> {
         region: Some(settings.send.region.as_str().into()),
         trace_on: Some(settings.send.trace_on),
         batch_uniq_id: None,
+        is_duplicate: None,
+        takes_turns: None,
         recall_handle: None,
     }
     .encode(&mut answer.ext);

@@ -6,11 +6,11 @@ use crate::actors::state::store_failure;
 use crate::broker::transaction::Decision;
 use crate::ops::transactions::{self, End};
 use crate::proto::message::{ids, sys_flag};
-use crate::proto::remoting::requests::{EndTransaction, ResumeCheckHalfMessage};
+use crate::proto::remoting::requests::{AskTurn, EndTransaction, ResumeCheckHalfMessage};
 use crate::proto::remoting::{Response, response};
 
 /// END_TRANSACTION (37): commits or rolls back a transaction. Clients usually send it one-way; otherwise it gets a
-/// response.
+/// response. With [`AskTurn`] and without a decision, it asks for the transaction's turn.
 pub async fn end(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = EndTransaction::decode(&ext)?;
@@ -26,7 +26,12 @@ pub async fn end(call: &Call) -> Result<Response, Refused> {
         },
         from_check: header.from_transaction_check,
     };
-    transactions::end(&call.backend.node, &call.backend.transactions, &call.backend.half_messages, end).await?;
+    let backend = &call.backend;
+    if end.decision.is_none() && AskTurn::decode(&ext)?.asks_turn {
+        transactions::ask_turn(&backend.node, &backend.transactions, end).await?;
+    } else {
+        transactions::end(&backend.node, &backend.transactions, &backend.half_messages, end).await?;
+    }
     Ok(Response::success())
 }
 

@@ -38,6 +38,14 @@ ext_fields! {
 }
 
 ext_fields! {
+    /// An addition to an END_TRANSACTION without a decision. metaq only.
+    pub struct AskTurn {
+        /// Refuse the request unless the transaction is open, and no earlier one with its order key is.
+        asks_turn: bool = "asksTurn" or false,
+    }
+}
+
+ext_fields! {
     /// CHECK_TRANSACTION_STATE (39): the broker's back-check of an open transaction, sent to a producer.
     pub struct CheckTransactionState<'a> {
         topic: Option<Cow<'a, str>> = "topic",

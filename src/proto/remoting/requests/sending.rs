@@ -189,6 +189,10 @@ ext_fields! {
         /// The Go client traces only if it is there and true.
         trace_on: Option<bool> = "TRACE_ON",
         batch_uniq_id: Option<Cow<'a, str>> = "batchUniqId",
+        /// True if de-duplication has stored nothing, and the other fields are those of the first send. metaq only.
+        is_duplicate: Option<bool> = "duplicate",
+        /// True for a half message with an order key: the broker answers the question for its turn. metaq only.
+        takes_turns: Option<bool> = "takesTurns",
     }
 }
 

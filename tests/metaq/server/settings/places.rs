@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use metaq::client::{Client, Durability, Message};
+use metaq::client::{Client, Message};
 use metaq::proto::remoting::{self, request};
 use tempfile::TempDir;
 
@@ -45,7 +45,7 @@ async fn serves(samples: &[(&str, u64, &str)]) {
     nameserver.done("topic create Orders -q 1");
     let producer = client.producer("shop").start().unwrap();
     for n in 0..2 * masters {
-        assert_eq!(producer.send(Message::new("Orders", n.to_string())).await.unwrap().durability, Durability::AsAsked);
+        producer.send(Message::new("Orders", n.to_string())).await.unwrap();
     }
     for ((_, listen), _) in brokers.iter().zip(samples).filter(|(_, sample)| sample.1 == 0) {
         let master = support::Client::connect(listen).await;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::ready;
-use metaq::client::{self, Action, ConsumeFrom, Durability, OrderlyAction, PushConsumer, Received};
+use metaq::client::{self, Action, ConsumeFrom, OrderlyAction, PushConsumer, Received};
 
 use super::super::client::{Client, Taken};
 use super::super::model::{Call, Fact, Kind, NEVER, Name, Outcome, Place, Sent, exactly, tag_of};
@@ -66,11 +66,11 @@ pub async fn produce(c: &mut Client) -> Taken {
     let pending = c.begin(intent, None);
     let sent = library.producer("shop").start().expect("it is the only one").send(message).await;
     library.close().await;
-    let is_done = sent.as_ref().is_ok_and(|sent| sent.durability == Durability::AsAsked);
+    let is_done = sent.is_ok();
     let outcome = if is_done { Outcome::Done } else { Outcome::Unknown };
     let what = format!(
         "the library's send ends with {:?}",
-        sent.as_ref().map(|sent| sent.durability).map_err(ToString::to_string)
+        sent.as_ref().map(|sent| sent.offset).map_err(ToString::to_string)
     );
     // An attempt that the library abandoned may be stored too, or still be in flight.
     let is_first_attempt = c.now() < pending.call.requested_at + ONE_ATTEMPT;
