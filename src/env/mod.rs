@@ -1,8 +1,8 @@
 //! The seam between metaq and the operating system: time, network, disk and randomness.
 //!
 //! Each server and client gets one [`Env`] at its start, and reaches the operating system only through it.
-//! `real::env()` returns the one for production. The simulator passes its own, so the same source runs over TCP and in
-//! a deterministic simulation.
+//! `real::env()` returns the one for production, and what a program creates gets that of `ambient()`. The simulator
+//! passes its own, so the same source runs over TCP and in a deterministic simulation.
 
 mod bucket;
 mod checked_clock;

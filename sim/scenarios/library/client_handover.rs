@@ -248,7 +248,7 @@ impl Group {
             let client = client_in(&world.env(node), &nameservers);
             // The client stays open afterwards, so the consumer itself has to leave the group.
             if let Err(error) = consume(&world, node, &client, (mode, allocation), asked_to_stop).await {
-                world.violated(Violation::new("a member starts", error.to_string()));
+                world.violated(Violation::new("a member starts and stops", error.to_string()));
             }
             futures::future::pending::<()>().await;
         });
