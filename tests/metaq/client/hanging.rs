@@ -98,7 +98,7 @@ async fn a_stop_ends_whatever_is_under_way() {
     *own.lock() = Some(consumer);
     client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
     // The group's place is free once the last one has ended.
-    eventually(async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
+    let _next = eventually(async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
 }
 
 /// Regression test: one of several sends under way was dropped, and nobody heard of it.
