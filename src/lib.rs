@@ -3,6 +3,7 @@
 //!
 //! - [`client`] has producers, push and pull consumers, transactions and administration. Start at [`client::Client`].
 //! - [`Embedded`] runs a NameServer and a broker inside your process.
+//! - [`simulation`] runs your service and a cluster under seeded faults, in a test. It needs the feature `simulation`.
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")]
@@ -36,6 +37,11 @@ mod maps;
 pub mod env;
 #[cfg(not(feature = "internals"))]
 mod env;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub mod disk_model;
+#[cfg(all(feature = "simulation", not(feature = "sim")))]
+mod disk_model;
 #[cfg(feature = "internals")]
 #[doc(hidden)]
 pub mod proto;
@@ -110,6 +116,9 @@ pub mod audit;
 mod audit;
 #[warn(missing_docs, missing_debug_implementations)]
 pub mod client;
+#[cfg(feature = "simulation")]
+#[warn(missing_docs, missing_debug_implementations)]
+pub mod simulation;
 #[cfg(feature = "operations")]
 mod admin;
 #[cfg(feature = "tokio")]
@@ -127,5 +136,5 @@ pub use admin::simulated;
 #[cfg(feature = "tokio")]
 #[doc(hidden)]
 pub use cli::main;
-#[cfg(feature = "servers")]
+#[cfg(feature = "embedded")]
 pub use server::Embedded;

@@ -5,7 +5,6 @@
 //! drive records.
 
 use std::future::{Future, poll_fn};
-use std::ops::Range;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,10 +12,9 @@ use std::task::{Poll, ready};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use metaq::disk_model::{FileRef, PAGE, pages};
 
 use super::drive::Drive;
-use super::pages::PAGE;
-use super::tree::FileRef;
 use crate::agenda::Sleep;
 use crate::marks;
 use crate::trace::{DriveFault, What};
@@ -154,10 +152,4 @@ impl Drive {
             }
         })
     }
-}
-
-/// The indexes of the pages that hold a byte range.
-pub(super) fn pages(at: u64, len: usize) -> Range<usize> {
-    let first = at as usize / PAGE;
-    first..if len == 0 { first } else { (at as usize + len).div_ceil(PAGE) }
 }

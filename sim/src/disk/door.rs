@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, FutureExt};
+use metaq::disk_model::{Entry, FileRef, PAGE};
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 use parking_lot::Mutex;
 
 use super::cache::LARGE_FILE;
 use super::drive::Drive;
 use super::faults::Call;
-use super::pages::PAGE;
-use super::tree::{Entry, FileRef};
 use crate::trace::What;
 use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId, World};

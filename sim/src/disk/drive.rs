@@ -6,15 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use metaq::disk_model::{Choose, FileRef, PAGE, Style, Tree};
 use metaq::env::{Clock, Millis};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::cache::Cache;
-use super::crash::{Choose, Style};
 use super::faults::{DiskFaults, FailedPages, eio};
 use super::observer::Observer;
-use super::pages::PAGE;
-use super::tree::{FileRef, Tree};
 use crate::agenda::Agenda;
 use crate::random::Stream;
 use crate::trace::{Trace, What};
@@ -86,7 +84,7 @@ impl Drive {
         trace: Arc<Trace>,
     ) -> Arc<Drive> {
         let state = State {
-            tree: Tree::new(),
+            tree: Tree::default(),
             settings,
             locks: BTreeSet::new(),
             faults: DiskFaults::default(),

@@ -11,11 +11,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use metaq::disk_model::{Landing, SECTOR, Tree};
+
 use super::drive::Drive;
-use super::inode::Landing;
 use super::observer::Present;
-use super::pages::SECTOR;
-use super::tree::Tree;
 use crate::marks;
 use crate::trace::{DriveFault, What};
 
@@ -310,7 +309,7 @@ impl Drive {
     pub fn wipe(&self) {
         self.trace.note(self.node, What::DiskReplaced, &[], "");
         let mut state = self.lock();
-        state.tree = Tree::new();
+        state.tree = Tree::default();
         state.tree.has_lied = state.faults.lies;
         state.locks.clear();
     }
@@ -339,7 +338,7 @@ impl Drive {
     /// Swaps the disks of two machines. No process may run on either.
     pub fn swap_with(&self, other: &Drive) {
         self.trace.note(self.node, What::DisksSwapped, &[u64::from(other.node.0)], "");
-        let mine = std::mem::replace(&mut self.lock().tree, Tree::new());
+        let mine = std::mem::take(&mut self.lock().tree);
         let theirs = std::mem::replace(&mut other.lock().tree, mine);
         self.lock().tree = theirs;
         for drive in [self, other] {

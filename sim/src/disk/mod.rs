@@ -1,4 +1,4 @@
-//! The simulated disk.
+//! The simulated disk: time, faults and traces around the files of `metaq::disk_model`.
 //!
 //! It behaves like a real disk in these ways, all of which a broker must survive:
 //!
@@ -25,19 +25,17 @@ mod drive;
 #[cfg(test)]
 mod fault_tests;
 mod faults;
-mod inode;
 mod observer;
-mod pages;
 mod peek;
 #[cfg(test)]
 mod tests;
-mod tree;
 
 pub use atlas::{Atlas, Content};
 pub use cache::Blocked;
-pub use crash::{Choose, Odometer, Style};
+pub use crash::Odometer;
 pub use door::{SimDisk, disk_of};
 pub use drive::{Drive, DriveSettings};
 pub use faults::FailedPages;
 pub(crate) use faults::Snapshot;
+pub use metaq::disk_model::Choose;
 pub(crate) use observer::{Observer, Present};

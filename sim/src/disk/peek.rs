@@ -49,11 +49,3 @@ impl Drive {
         settings.sync_max = std::time::Duration::from_micros(1_050);
     }
 }
-
-impl super::pages::Pages {
-    fn slice(&self, at: u64, len: usize) -> Vec<u8> {
-        let mut bytes = vec![0; self.len().saturating_sub(at).min(len as u64) as usize];
-        self.read(at, &mut bytes);
-        bytes
-    }
-}

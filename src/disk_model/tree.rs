@@ -5,18 +5,18 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
-use metaq::env::Millis;
 use parking_lot::Mutex;
 
 use super::crash::{Choose, Style};
 use super::inode::Inode;
+use crate::env::Millis;
 
 /// A shared reference to a file, as the directory tree and open handles hold it.
-pub(super) type FileRef = Arc<Mutex<Inode>>;
+pub type FileRef = Arc<Mutex<Inode>>;
 
 /// A directory entry: the id of a file or of a subdirectory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Entry {
+pub enum Entry {
     File(u64),
     Directory(u64),
 }
@@ -96,16 +96,16 @@ impl Directory {
 }
 
 /// All directories and files of one disk. Directory 0 is the root.
-pub(super) struct Tree {
+pub struct Tree {
     directories: BTreeMap<u64, Directory>,
     files: BTreeMap<u64, FileRef>,
     next: u64,
     /// Whether this disk has ever faked fsyncs.
-    pub(super) has_lied: bool,
+    pub has_lied: bool,
     /// Whether this disk has had flipped bits, bad sectors, or lost or misdirected writes.
-    pub(super) is_corrupt: bool,
+    pub is_corrupt: bool,
     /// Whether a failed fsync has reverted writes on this disk.
-    pub(super) has_undone_writes: bool,
+    pub has_undone_writes: bool,
 }
 
 fn not_found(path: &Path) -> io::Error {
@@ -124,8 +124,8 @@ fn parts(path: &Path) -> io::Result<Vec<&str>> {
     Ok(parts)
 }
 
-impl Tree {
-    pub(super) fn new() -> Tree {
+impl Default for Tree {
+    fn default() -> Tree {
         Tree {
             directories: BTreeMap::from([(0, Directory::default())]),
             files: BTreeMap::new(),
@@ -135,9 +135,11 @@ impl Tree {
             has_undone_writes: false,
         }
     }
+}
 
+impl Tree {
     /// A copy of what processes see now, with all of it durable.
-    pub(super) fn snapshot(&self) -> Tree {
+    pub fn snapshot(&self) -> Tree {
         let directory = |(id, Directory { names, .. }): (&u64, &Directory)| {
             (*id, Directory { names: names.clone(), durable: names.clone(), ..Directory::default() })
         };
@@ -153,7 +155,7 @@ impl Tree {
     }
 
     /// Resolves a path to a file or a directory. An empty path is the root.
-    pub(super) fn find(&self, path: &Path) -> io::Result<Entry> {
+    pub fn find(&self, path: &Path) -> io::Result<Entry> {
         let mut entry = Entry::Directory(0);
         for part in parts(path)? {
             let Entry::Directory(id) = entry else { return Err(io::ErrorKind::NotADirectory.into()) };
@@ -162,14 +164,14 @@ impl Tree {
         Ok(entry)
     }
 
-    pub(super) fn directory(&self, path: &Path) -> io::Result<u64> {
+    pub fn directory(&self, path: &Path) -> io::Result<u64> {
         match self.find(path)? {
             Entry::Directory(id) => Ok(id),
             Entry::File(_) => Err(io::ErrorKind::NotADirectory.into()),
         }
     }
 
-    pub(super) fn file(&self, path: &Path) -> io::Result<FileRef> {
+    pub fn file(&self, path: &Path) -> io::Result<FileRef> {
         match self.find(path)? {
             Entry::File(id) => Ok(self.files[&id].clone()),
             Entry::Directory(_) => Err(io::ErrorKind::IsADirectory.into()),
@@ -177,7 +179,7 @@ impl Tree {
     }
 
     /// Resolves a path to a file by the durable directory entries alone.
-    pub(super) fn durable_file(&self, path: &Path) -> Option<FileRef> {
+    pub fn durable_file(&self, path: &Path) -> Option<FileRef> {
         let mut entry = Entry::Directory(0);
         for part in parts(path).ok()? {
             let Entry::Directory(id) = entry else { return None };
@@ -187,7 +189,7 @@ impl Tree {
         self.files.get(&id).cloned()
     }
 
-    pub(super) fn create(&mut self, path: &Path, now: Millis) -> io::Result<FileRef> {
+    pub fn create(&mut self, path: &Path, now: Millis) -> io::Result<FileRef> {
         let (parent, name) = self.parent(path)?;
         let id = self.number();
         let file = Arc::new(Mutex::new(Inode::new(id, now)));
@@ -196,7 +198,7 @@ impl Tree {
         Ok(file)
     }
 
-    pub(super) fn create_dir_all(&mut self, path: &Path) -> io::Result<()> {
+    pub fn create_dir_all(&mut self, path: &Path) -> io::Result<()> {
         let mut at = 0;
         for part in parts(path)? {
             at = match self.directories[&at].names.get(part) {
@@ -213,12 +215,12 @@ impl Tree {
         Ok(())
     }
 
-    pub(super) fn list(&self, path: &Path) -> io::Result<Vec<(String, Entry)>> {
+    pub fn list(&self, path: &Path) -> io::Result<Vec<(String, Entry)>> {
         let directory = &self.directories[&self.directory(path)?];
         Ok(directory.names.iter().map(|(name, entry)| (name.clone(), *entry)).collect())
     }
 
-    pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+    pub fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let entry = self.find(from)?;
         let (from_parent, from_name) = self.parent(from)?;
         let (to_parent, to_name) = self.parent(to)?;
@@ -233,7 +235,7 @@ impl Tree {
         Ok(())
     }
 
-    pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
+    pub fn remove(&mut self, path: &Path) -> io::Result<()> {
         let (parent, name) = self.parent(path)?;
         self.change(parent, Change::Remove(name));
         Ok(())
@@ -241,25 +243,25 @@ impl Tree {
 
     /// A directory's id and the number of its changes so far. An fsync that begins now covers the changes before this
     /// mark.
-    pub(super) fn mark(&self, path: &Path) -> io::Result<(u64, u64)> {
+    pub fn mark(&self, path: &Path) -> io::Result<(u64, u64)> {
         let id = self.directory(path)?;
         let directory = &self.directories[&id];
         Ok((id, directory.settled + directory.changes.len() as u64))
     }
 
-    pub(super) fn settle(&mut self, (id, mark): (u64, u64)) {
+    pub fn settle(&mut self, (id, mark): (u64, u64)) {
         if let Some(directory) = self.directories.get_mut(&id) {
             directory.settle(mark);
         }
     }
 
     /// All files, in the order of their creation.
-    pub(super) fn files(&self) -> impl Iterator<Item = &FileRef> {
+    pub fn files(&self) -> impl Iterator<Item = &FileRef> {
         self.files.values()
     }
 
     /// Paths of all files, in order.
-    pub(super) fn paths(&self) -> Vec<PathBuf> {
+    pub fn paths(&self) -> Vec<PathBuf> {
         let mut paths = Vec::new();
         let mut open = vec![(0, PathBuf::from("/"))];
         while let Some((id, path)) = open.pop() {
@@ -275,7 +277,7 @@ impl Tree {
     }
 
     /// Makes all changes of all directories and files durable.
-    pub(super) fn settle_all(&mut self) {
+    pub fn settle_all(&mut self) {
         for directory in self.directories.values_mut() {
             directory.settle(u64::MAX);
         }
@@ -285,7 +287,7 @@ impl Tree {
     }
 
     /// Simulates a power cut. `style` is called once for each directory and file, and gives its pattern of loss.
-    pub(super) fn power_cut(&mut self, style: &mut dyn FnMut() -> Style, choose: &mut dyn Choose) {
+    pub fn power_cut(&mut self, style: &mut dyn FnMut() -> Style, choose: &mut dyn Choose) {
         for directory in self.directories.values_mut() {
             directory.power_cut(style(), choose);
         }
@@ -297,7 +299,7 @@ impl Tree {
 
     /// The number of pages used by files that have a name, now or after a power cut, or an open handle. Frees all other
     /// files.
-    pub(super) fn used_pages(&mut self) -> u64 {
+    pub fn used_pages(&mut self) -> u64 {
         self.forget_unreachable();
         self.files.values().map(|file| file.lock().cache.used()).sum()
     }

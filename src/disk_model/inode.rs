@@ -3,11 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metaq::env::Millis;
-
-use super::cache::pages;
 use super::crash::{Choose, Style};
-use super::pages::{PAGE, Pages, SECTOR};
+use super::pages::{PAGE, Pages, SECTOR, pages};
+use crate::env::Millis;
 
 /// The unsynced bytes of one file above which the kernel begins to write back without an fsync.
 const DIRTY_MAX: usize = 4 << 20;
@@ -24,7 +22,7 @@ enum Change {
 
 /// Where a write goes when it reaches the device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Landing {
+pub enum Landing {
     Right,
     /// The write goes to this wrong position of the same file.
     At(u64),
@@ -33,31 +31,31 @@ pub(super) enum Landing {
 }
 
 /// A file's content and state, independent of its paths.
-pub(super) struct Inode {
-    pub(super) id: u64,
-    pub(super) cache: Pages,
-    pub(super) modified: Millis,
-    pub(super) durable: Pages,
+pub struct Inode {
+    pub id: u64,
+    pub cache: Pages,
+    pub modified: Millis,
+    pub durable: Pages,
     /// The unsynced changes, in order. The field `settled` counts the earlier changes, which have left this list.
     changes: Vec<Change>,
     settled: u64,
     arena: Vec<u8>,
     arena_start: u64,
     /// The number of times that the kernel's background write-back of this file has failed.
-    pub(super) errors: u64,
+    pub errors: u64,
     /// Whether an fsync has reported the last write-back error. If so, handles that are opened later do not get it.
-    pub(super) is_error_reported: bool,
+    pub is_error_reported: bool,
     /// Pages that a failed sync left clean in the cache though the device does not have them.
     lost: BTreeSet<usize>,
     /// The lost pages that no write can bring to the device while they are cached.
     unwritten: BTreeSet<usize>,
     /// The indexes of the pages that count as evicted from the page cache, so that reading them takes time. Their bytes
     /// stay in the field `cache`.
-    pub(super) cold: BTreeSet<usize>,
+    pub cold: BTreeSet<usize>,
 }
 
 impl Inode {
-    pub(super) fn new(id: u64, now: Millis) -> Inode {
+    pub fn new(id: u64, now: Millis) -> Inode {
         Inode {
             id,
             cache: Pages::default(),
@@ -76,7 +74,7 @@ impl Inode {
     }
 
     /// Writes into the page cache.
-    pub(super) fn write(&mut self, at: u64, bytes: &[u8]) {
+    pub fn write(&mut self, at: u64, bytes: &[u8]) {
         if bytes.is_empty() {
             return;
         }
@@ -95,7 +93,7 @@ impl Inode {
     }
 
     /// Evicts all pages but the dirty ones from the page cache.
-    pub(super) fn evict(&mut self) {
+    pub fn evict(&mut self) {
         self.cold = pages(0, self.cache.len() as usize).collect();
         for change in self.changes.clone() {
             if let Change::Write { at, len, .. } = change {
@@ -104,7 +102,7 @@ impl Inode {
         }
     }
 
-    pub(super) fn warm(&mut self, at: u64, len: usize) {
+    pub fn warm(&mut self, at: u64, len: usize) {
         if !self.cold.is_empty() {
             for page in pages(at, len) {
                 self.cold.remove(&page);
@@ -112,7 +110,7 @@ impl Inode {
         }
     }
 
-    pub(super) fn set_len(&mut self, len: u64) {
+    pub fn set_len(&mut self, len: u64) {
         if len != self.cache.len() {
             self.cache.set_len(len);
             self.unwritten.retain(|page| ((page * PAGE) as u64) < len);
@@ -121,23 +119,23 @@ impl Inode {
     }
 
     /// The number of changes made so far. An fsync that begins now covers the changes before this mark.
-    pub(super) fn mark(&self) -> u64 {
+    pub fn mark(&self) -> u64 {
         self.settled + self.changes.len() as u64
     }
 
     /// The number of unsynced bytes.
-    pub(super) fn dirty_bytes(&self) -> usize {
+    pub fn dirty_bytes(&self) -> usize {
         self.arena.len()
     }
 
     /// Makes the file's first `mark` changes durable.
-    pub(super) fn settle(&mut self, mark: u64) {
+    pub fn settle(&mut self, mark: u64) {
         self.settle_by(mark, &mut |_| Landing::Right);
     }
 
     /// Writes the file's first `mark` changes to the device. `device` decides for each write whether it is stored
     /// correctly, misdirected or lost.
-    pub(super) fn settle_by(&mut self, mark: u64, device: &mut dyn FnMut(u64) -> Landing) {
+    pub fn settle_by(&mut self, mark: u64, device: &mut dyn FnMut(u64) -> Landing) {
         let count = (mark.saturating_sub(self.settled) as usize).min(self.changes.len());
         for change in &self.changes[..count] {
             match *change {
@@ -177,7 +175,7 @@ impl Inode {
 
     /// Drops the lost pages of a range from the page cache, which then has the device's content. A page that is dirty
     /// again stays, as if it had been written back.
-    pub(super) fn forget_lost(&mut self, at: u64, len: usize) {
+    pub fn forget_lost(&mut self, at: u64, len: usize) {
         let lost: Vec<usize> = self.lost.range(pages(at, len)).copied().collect();
         for page in lost {
             let is_on_page =
@@ -194,7 +192,7 @@ impl Inode {
 
     /// Simulates a failed fsync of the file's first `mark` changes: only some sectors reach the device, but all pages
     /// are marked clean.
-    pub(super) fn fail(&mut self, mark: u64, choose: &mut dyn Choose) {
+    pub fn fail(&mut self, mark: u64, choose: &mut dyn Choose) {
         let count = (mark.saturating_sub(self.settled) as usize).min(self.changes.len());
         for change in &self.changes[..count] {
             if let Change::Write { at, len, .. } = *change {
@@ -210,7 +208,7 @@ impl Inode {
     }
 
     /// As [`Inode::fail`], and the pages that the device had never had become unwritten.
-    pub(super) fn fail_unwritten(&mut self, mark: u64, choose: &mut dyn Choose) {
+    pub fn fail_unwritten(&mut self, mark: u64, choose: &mut dyn Choose) {
         let before = self.durable.clone();
         self.fail(mark, choose);
         self.unwritten.extend(self.lost.iter().filter(|page| before.missing((**page * PAGE) as u64, 1) > 0));
@@ -218,7 +216,7 @@ impl Inode {
     }
 
     /// As [`Inode::fail`], but the affected pages in the cache revert to the device's content.
-    pub(super) fn fail_reverting(&mut self, mark: u64, choose: &mut dyn Choose) {
+    pub fn fail_reverting(&mut self, mark: u64, choose: &mut dyn Choose) {
         self.fail(mark, choose);
         let later = !self.changes.is_empty();
         for page in std::mem::take(&mut self.lost) {
@@ -242,7 +240,7 @@ impl Inode {
 
     /// Simulates a power cut: `style` and `choose` pick the unsynced changes that reach the device, and the page cache
     /// is reloaded from there.
-    pub(super) fn power_cut(&mut self, style: Style, choose: &mut dyn Choose) {
+    pub fn power_cut(&mut self, style: Style, choose: &mut dyn Choose) {
         let lengths = style.lengths(self.lengths(self.changes.len()), choose);
         self.durable = self.image(self.changes.len(), lengths, style, choose);
         self.forget(self.changes.len());
@@ -255,7 +253,7 @@ impl Inode {
     }
 
     /// Changes one bit on the device and in the cache.
-    pub(super) fn flip_bit(&mut self, at: u64, bit: u8) {
+    pub fn flip_bit(&mut self, at: u64, bit: u8) {
         let mut byte = [0];
         if self.cache.read(at, &mut byte) == 1 {
             byte[0] ^= 1 << (bit % 8);

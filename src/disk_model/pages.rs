@@ -3,26 +3,27 @@
 use std::ops::Range;
 
 /// Size of a page, the unit of space on the simulated disk.
-pub(super) const PAGE: usize = 4096;
+pub const PAGE: usize = 4096;
 /// The unit the device writes as a whole.
-pub(super) const SECTOR: usize = 512;
+pub const SECTOR: usize = 512;
 
 type Page = Box<[u8; PAGE]>;
 
 /// A file's content.
 #[derive(Clone, Default)]
-pub(super) struct Pages {
+pub struct Pages {
     len: u64,
     pages: Vec<Option<Page>>,
 }
 
 impl Pages {
-    pub(super) fn len(&self) -> u64 {
+    #[allow(clippy::len_without_is_empty, reason = "it is a file's length")]
+    pub fn len(&self) -> u64 {
         self.len
     }
 
     /// Sets the length. Truncated bytes read as zeros when the file grows again.
-    pub(super) fn set_len(&mut self, len: u64) {
+    pub fn set_len(&mut self, len: u64) {
         let count = len.div_ceil(PAGE as u64) as usize;
         if len < self.len {
             self.pages.truncate(count);
@@ -37,7 +38,7 @@ impl Pages {
     }
 
     /// Writes bytes, which must not go beyond the current length.
-    pub(super) fn write(&mut self, mut at: u64, mut bytes: &[u8]) {
+    pub fn write(&mut self, mut at: u64, mut bytes: &[u8]) {
         assert!(at + bytes.len() as u64 <= self.len, "a write beyond the end of the pages");
         while !bytes.is_empty() {
             let index = (at / PAGE as u64) as usize;
@@ -51,7 +52,7 @@ impl Pages {
     }
 
     /// Reads up to the end; returns the number of bytes.
-    pub(super) fn read(&self, at: u64, into: &mut [u8]) -> usize {
+    pub fn read(&self, at: u64, into: &mut [u8]) -> usize {
         let len = (self.len.saturating_sub(at)).min(into.len() as u64) as usize;
         let mut done = 0;
         while done < len {
@@ -69,15 +70,22 @@ impl Pages {
         len
     }
 
+    /// Up to `len` bytes from `at` on.
+    pub fn slice(&self, at: u64, len: usize) -> Vec<u8> {
+        let mut bytes = vec![0; self.len().saturating_sub(at).min(len as u64) as usize];
+        self.read(at, &mut bytes);
+        bytes
+    }
+
     /// Makes one page a hole.
-    pub(super) fn clear_page(&mut self, index: usize) {
+    pub fn clear_page(&mut self, index: usize) {
         if let Some(page) = self.pages.get_mut(index) {
             *page = None;
         }
     }
 
     /// Copies one page from `other`, if both have a page of this index.
-    pub(super) fn copy_page(&mut self, index: usize, other: &Pages) {
+    pub fn copy_page(&mut self, index: usize, other: &Pages) {
         if let (Some(mine), Some(theirs)) = (self.pages.get_mut(index), other.pages.get(index)) {
             mine.clone_from(theirs);
         }
@@ -85,7 +93,7 @@ impl Pages {
 
     /// The byte ranges in which `other` differs: in each sector from the first differing byte to the last, and the
     /// difference in length.
-    pub(super) fn differences(&self, other: &Pages) -> Vec<Range<u64>> {
+    pub fn differences(&self, other: &Pages) -> Vec<Range<u64>> {
         const HOLE: &[u8; PAGE] = &[0; PAGE];
         let mut ranges = Vec::new();
         for (index, (mine, theirs)) in self.pages.iter().zip(&other.pages).enumerate().filter(|(_, (a, b))| a != b) {
@@ -105,12 +113,12 @@ impl Pages {
     }
 
     /// The number of allocated pages.
-    pub(super) fn used(&self) -> u64 {
+    pub fn used(&self) -> u64 {
         self.pages.iter().filter(|page| page.is_some()).count() as u64
     }
 
     /// The number of pages that a write of `len` bytes at `at` would have to allocate.
-    pub(super) fn missing(&self, at: u64, len: usize) -> u64 {
+    pub fn missing(&self, at: u64, len: usize) -> u64 {
         if len == 0 {
             return 0;
         }
@@ -120,9 +128,15 @@ impl Pages {
     }
 
     /// Allocates all pages up to the file's length.
-    pub(super) fn fill_holes(&mut self) {
+    pub fn fill_holes(&mut self) {
         for page in &mut self.pages {
             page.get_or_insert_with(|| Box::new([0; PAGE]));
         }
     }
+}
+
+/// The indexes of the pages that hold a byte range.
+pub fn pages(at: u64, len: usize) -> Range<usize> {
+    let first = at as usize / PAGE;
+    first..if len == 0 { first } else { (at as usize + len).div_ceil(PAGE) }
 }
