@@ -14,7 +14,7 @@ use super::address::{Address, Stopping};
 use super::ha::HaState;
 use super::log_writer::DispatchSignal;
 use crate::actors::offloaded::Offloaded;
-use crate::env::{Env, spawn_actor};
+use crate::env::{Env, send_every, spawn_actor};
 use crate::proto::PhysicalOffset;
 use crate::store::retention::{DiskGuard, RetentionPolicy};
 use crate::store::{Dispatched, Dispatcher, Store, Trouble};
@@ -132,7 +132,7 @@ impl Actor for LogMaintenance {
         myself: ActorRef<Self::Msg>,
         (arguments, queued): Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        myself.send_interval(arguments.clean_every, || MaintenanceMessage::Clean);
+        send_every(&myself, arguments.clean_every, || MaintenanceMessage::Clean);
         // Index the records that recovery found confirmed but not indexed.
         myself.cast(MaintenanceMessage::Dispatch)?;
         // Check the disk now, so that one that is full at the start refuses the first send.

@@ -13,7 +13,9 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use super::connection::next_connection_id;
 use super::session::{End, Malformed, Session};
 use super::{Budget, BudgetOptions, ConnectionHandle, Service, admission};
-use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream, isolate_connection, spawn, spawn_actor};
+use crate::env::{
+    ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream, isolate_connection, send_every, spawn, spawn_actor,
+};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -170,7 +172,7 @@ impl<S: Service> Actor for ListenerActor<S> {
     ) -> Result<Self::State, ActorProcessingErr> {
         let Arguments { env, listener, service, options, budget } = arguments;
         let accepting = spawn(accept(env.clone(), listener, myself.clone()));
-        myself.send_interval(SWEEP_EVERY.min(options.idle_max / 4), || ListenerMessage::Sweep);
+        send_every(&myself, SWEEP_EVERY.min(options.idle_max / 4), || ListenerMessage::Sweep);
         Ok(State {
             env,
             service,

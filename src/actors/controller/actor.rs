@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::raft::{Consensus, View};
 use super::{Declined, Options};
 use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
-use crate::env::{ConnectionId, Env, Millis, spawn};
+use crate::env::{ConnectionId, Env, Millis, send_every, spawn};
 use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
 use crate::proto::standby::{StandbyAnswer, StandbyHeartbeat, StandbyLag};
 
@@ -82,7 +82,7 @@ impl Actor for ControllerActor {
 
     async fn pre_start(&self, myself: ActorRef<Message>, arguments: Arguments) -> Result<State, ActorProcessingErr> {
         let Arguments { env, consensus, options } = arguments;
-        myself.send_interval(Duration::from_millis(TICK_MS), || Message::Tick);
+        send_every(&myself, Duration::from_millis(TICK_MS), || Message::Tick);
         let super::Founding { founders, retired, .. } = consensus.founding();
         let judge = Judge::new(options.timeout_ms, env.canaries(), env.clock.monotonic_ms())
             .with_settings(options.spreads_masters, options.has_inner_credentials)

@@ -31,7 +31,7 @@ use crate::broker::flow::Permit;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::pins::Pins;
 use crate::config::security::SecurityConfig;
-use crate::env::{Canary, ConnectionId, Env, Millis, TaskScope, spawn, spawn_actor};
+use crate::env::{Canary, ConnectionId, Env, Millis, TaskScope, send_every, spawn, spawn_actor};
 use crate::nameserver::ClientSides;
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer, Side};
 use crate::net::tls::Expiry;
@@ -327,7 +327,7 @@ impl Actor for NameServerActor {
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let Arguments { id, env, rules, files, scan_every, expiry, has_outside_port, controller } = arguments;
-        myself.send_interval(scan_every, || NameServerMessage::Scan);
+        send_every(&myself, scan_every, || NameServerMessage::Scan);
         Ok(State {
             id,
             env,

@@ -26,7 +26,7 @@ use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::status::gravest;
-use crate::env::spawn;
+use crate::env::{send_every, spawn};
 use crate::proto::body::TopicRouteData;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::remoting::requests::GetConsumerListByGroup;
@@ -84,8 +84,8 @@ impl Actor for RebalanceActor {
     type Arguments = Arc<Core>;
 
     async fn pre_start(&self, myself: ActorRef<Self::Msg>, core: Arc<Core>) -> Result<State, ActorProcessingErr> {
-        myself.send_interval(PERIOD, || RebalanceMessage::Tick);
-        myself.send_interval(COMMIT_PERIOD, || RebalanceMessage::Commit);
+        send_every(&myself, PERIOD, || RebalanceMessage::Tick);
+        send_every(&myself, COMMIT_PERIOD, || RebalanceMessage::Commit);
         let began = core.now();
         Ok(State { core, began, complete: false, failures: Vec::new(), seeks: BTreeMap::new() })
     }

@@ -27,7 +27,7 @@ use crate::broker::Effect;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::{local_day, midnight};
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
-use crate::env::{Canary, ConnectionId, LogLimit, Millis, Pass, offload_if_many, spawn};
+use crate::env::{Canary, ConnectionId, LogLimit, Millis, Pass, offload_if_many, send_every, spawn};
 
 /// How often clients whose heartbeats have expired are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
@@ -114,9 +114,9 @@ impl Actor for MetadataFlusher {
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         save_offsets_later(&myself, &arguments.node);
-        myself.send_interval(SCAN_EVERY, || FlusherMessage::Scan);
-        myself.send_interval(SAMPLE_EVERY, || FlusherMessage::Sample);
-        myself.send_interval(Duration::from_millis(TELL_EVERY_MS), || FlusherMessage::Notify);
+        send_every(&myself, SCAN_EVERY, || FlusherMessage::Scan);
+        send_every(&myself, SAMPLE_EVERY, || FlusherMessage::Sample);
+        send_every(&myself, Duration::from_millis(TELL_EVERY_MS), || FlusherMessage::Notify);
         Ok(State {
             arguments,
             gathered: Vec::new(),

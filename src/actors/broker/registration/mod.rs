@@ -33,7 +33,7 @@ use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
-use crate::env::{Clock, LogLimit, Millis, Pinned, only_name, spawn};
+use crate::env::{Clock, LogLimit, Millis, Pinned, only_name, send_every, spawn};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
@@ -233,7 +233,7 @@ impl Actor for Registrar {
     ) -> Result<Self::State, ActorProcessingErr> {
         let settings = node.settings();
         let period = Duration::from_millis(settings.config.register_name_server_period);
-        myself.send_interval(period, || RegistrarMessage::Tick);
+        send_every(&myself, period, || RegistrarMessage::Tick);
         if node.failover.is_some() {
             spawn(refresh(Arc::downgrade(&node), myself.clone()));
         }
