@@ -35,6 +35,7 @@ mod thresholds;
 pub(crate) mod trouble;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 pub(crate) use checked_clock::{CheckedClock, Doubt, SKEW_MS_MAX};
 pub(crate) use connection_slots::{ConnectionSlot, ConnectionSlots, Party, SlotBounds};
@@ -52,7 +53,7 @@ pub(crate) use retry::Retry;
 pub(crate) use shared_name::{Pinned, only_name};
 pub(crate) use slow_syncs::{SlowSync, SlowSyncs};
 pub(crate) use supervision::{StartError, TaskScope, catch_panic, isolate_connection, spawn_actor};
-pub(crate) use task::spawn;
+pub(crate) use task::{send_every, spawn};
 
 pub use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub use clock::{Clock, Millis};
@@ -119,6 +120,8 @@ pub struct Env {
     pub(crate) slow_syncs: SlowSyncs,
     /// At a broker, the same object as `clock`, with its concrete type. `None` elsewhere.
     pub(crate) checked_clock: Option<Arc<CheckedClock>>,
+    /// The switch of `Embedded::deliver_twice`. `None` at any other broker.
+    pub(crate) stores_twice: Option<Arc<AtomicBool>>,
     descriptors: Arc<Descriptors>,
     names: Arc<names::Names>,
     pub(crate) own_servers: Arc<own_servers::OwnServers>,
@@ -145,6 +148,7 @@ impl Env {
             failures: Failures::default(),
             slow_syncs: SlowSyncs::default(),
             checked_clock: None,
+            stores_twice: None,
             descriptors: Descriptors::new(|| usize::MAX),
             names: Arc::default(),
             own_servers: Arc::default(),

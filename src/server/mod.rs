@@ -2,6 +2,9 @@
 
 mod broker;
 mod children;
+#[cfg(feature = "embedded")]
+pub(crate) mod colocated;
+#[cfg(feature = "embedded")]
 mod embedded;
 mod front;
 mod identity;
@@ -27,6 +30,7 @@ pub(crate) mod store_name;
 mod tier;
 
 pub use broker::BrokerHandle;
+#[cfg(feature = "embedded")]
 pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;

@@ -11,7 +11,8 @@ use futures::FutureExt;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::BrokerHandle;
-use super::embedded::{Embedded, SMALL};
+use super::colocated::SMALL;
+use super::embedded::Embedded;
 use crate::actors::nameserver::{Beside, NameServerHandle};
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
@@ -106,7 +107,7 @@ impl Service for BuggyService {
 async fn a_panic_under_the_supervisor_of_the_neighbours_actor_fails_an_embedded_cluster() {
     let data = tempfile::tempdir().unwrap();
     let cluster = Embedded::start(data.path(), SETTINGS).await.unwrap();
-    let neighbours = cluster.broker.backend().tables.neighbours.clone();
+    let neighbours = cluster.broker().backend().tables.neighbours.clone();
     in_time(neighbours.next_round()).await;
     assert_eq!(cluster.failed().now_or_never(), None);
 
@@ -167,7 +168,7 @@ async fn a_panic_in_a_cold_read_goes_to_its_caller_and_not_to_the_server() {
     let env = real::env();
     let data = tempfile::tempdir().unwrap();
     let cluster = Embedded::start(data.path(), SETTINGS).await.unwrap();
-    let lane = cluster.broker.backend().log.cold_reads.lane(None);
+    let lane = cluster.broker().backend().log.cold_reads.lane(None);
     let tasks = TaskScope::nested();
     let read = catch_panic(Box::pin(lane.run::<()>(|| panic!("a bug"))));
     assert_eq!(tasks.run(&*env.clock, read).await.unwrap().unwrap_err().to_string(), "a bug");

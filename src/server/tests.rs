@@ -125,7 +125,7 @@ async fn start(root: &Path) -> BrokerHandle {
     let mut settings = BrokerSettings::default();
     settings.config.store_path_root_dir = root.display().to_string();
     settings.config.recall_message_enable = true;
-    settings.apply(super::embedded::SMALL).unwrap();
+    settings.apply(super::colocated::SMALL).unwrap();
     settings.set("diskSpaceEnoughBytes", "1").unwrap();
     BrokerHandle::start(&real::env(), settings, peer(), None).await.unwrap()
 }

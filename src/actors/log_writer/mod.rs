@@ -11,6 +11,7 @@
 //!
 //! In *slave mode* the writer refuses batches, and appends the master's bytes instead (`Replicate`).
 
+mod copies;
 mod following;
 mod handle;
 mod quorum;
@@ -275,6 +276,7 @@ impl State {
             let makes_room = first.batch.makes_room;
             let joins = |bytes: usize, next: &PendingBatch| {
                 self.flush == FlushMode::Sync
+                    && !copies::are_wanted(&self.env)
                     && next.batch.makes_room == makes_room
                     && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
             };
@@ -310,6 +312,9 @@ impl State {
         let Some(writer) = &mut self.writer else { return };
         let PendingBatch { mut batch, mut results, wait, reply, .. } = part;
         append(writer, &mut batch, &mut results).await;
+        if copies::are_wanted(&self.env) {
+            append(writer, &mut copies::of(&batch, &results), &mut Vec::new()).await;
+        }
         self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
     }
 

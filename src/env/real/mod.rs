@@ -7,6 +7,8 @@ mod clock;
 mod disk;
 #[cfg(linux_calls)]
 mod file_system;
+#[cfg(feature = "embedded")]
+mod isolated;
 mod mapping;
 mod net;
 mod page_cache;
@@ -20,6 +22,8 @@ mod zone;
 
 use std::sync::{Arc, LazyLock};
 
+#[cfg(feature = "embedded")]
+pub(crate) use self::isolated::{Isolated, ReservedPort};
 pub(crate) use self::zone::{local_zone, zone_problem};
 use super::own_servers::OwnServers;
 use super::{Descriptors, Env};

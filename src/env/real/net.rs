@@ -76,7 +76,7 @@ impl Net for TcpNet {
     }
 }
 
-fn socket_for(address: SocketAddr) -> io::Result<TcpSocket> {
+pub(super) fn socket_for(address: SocketAddr) -> io::Result<TcpSocket> {
     if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }
 }
 

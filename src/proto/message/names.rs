@@ -115,7 +115,7 @@ pub fn dlq_topic(group: &str) -> String {
 }
 
 /// The topic that records which of a group's dead letters were redriven or discarded.
-#[cfg(feature = "operations")]
+#[cfg(feature = "servers")]
 pub(crate) fn marks_topic(group: &str) -> String {
     [MARKS_PREFIX, group].concat()
 }

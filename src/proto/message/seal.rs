@@ -92,6 +92,13 @@ pub(crate) fn link_to_next(record: &mut [u8]) {
     }
 }
 
+/// Notes in the seal of a copied record that it stands alone, and is not the first of its queue.
+pub(crate) fn unlink(record: &mut [u8]) {
+    if let Some(at) = reserved_at(record) {
+        record[at + LINK_AT] = LAST;
+    }
+}
+
 /// Notes in the seal from [`reserve`] that the earlier offsets of the record's queue are those of a deleted topic.
 #[cold]
 pub(crate) fn mark_origin(record: &mut [u8]) {
