@@ -32,6 +32,8 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("net", vec!["env", "proto"]),
         ("audit", vec!["maps", "proto", "files"]),
         ("client", vec!["maps", "env", "proto", "files", "net", "audit"]),
+        ("disk_model", vec!["env"]),
+        ("simulation", [&server[..], &["disk_model", "client", "audit"]].concat()),
         ("admin", [&server[..], &["client"]].concat()),
         ("http", [&server[..], &["client", "admin"]].concat()),
         ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),
@@ -251,9 +253,11 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
             forbid(&["tokio", "ractor"], "code that decides names no runtime");
         }
         // The trace of the marks is not shipped, and is a real file also in a build without `env/real`.
-        if !source.name.starts_with("env/real") && source.name != "env/marks/trace.rs" {
+        // `env/task.rs` reads the executor's own clock.
+        if !source.name.starts_with("env/real") && !["env/marks/trace.rs", "env/task.rs"].contains(&&*source.name) {
             forbid(&WORLD, "stands behind the traits of `env`");
         }
+        forbid(&[".send_interval("], "can read the system's clock: use env::send_every");
         if source.name != "env/task.rs" {
             forbid(&["concurrency::spawn("], "compiles the executor once more: use env::spawn");
         }
@@ -375,7 +379,7 @@ fn the_paths_of_fixtures_leave_room_for_a_clone_on_windows() {
 fn the_examples_name_only_what_is_public() {
     let example = include_str!("../examples/order_service.rs");
     for path in example.split("metaq::").skip(1) {
-        let is_public = ["client::", "Embedded"].iter().any(|it| path.starts_with(it));
+        let is_public = ["client::", "simulation::", "Embedded"].iter().any(|it| path.starts_with(it));
         assert!(is_public, "metaq::{}", path.lines().next().unwrap());
     }
 }

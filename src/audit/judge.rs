@@ -187,7 +187,7 @@ impl<'a> Case<'a> {
 
     /// Returns the `Consumed` events of `group`, and the `Found` events of the messages that the group should have
     /// received. It need not receive messages below the committed offset from which it first resumed, messages whose
-    /// senders recorded no history, or messages whose retries it used up.
+    /// senders recorded no history, messages whose retries it used up, or messages of topics that it does not consume.
     fn due_to(&self, group: &str) -> Vec<Event> {
         let given_up: BTreeSet<u64> =
             self.given_up().filter(|(by, _)| *by == group).map(|(_, message)| message).collect();
@@ -196,7 +196,8 @@ impl<'a> Case<'a> {
             Event::Found(message, (queue, offset)) => {
                 let first = self.began.get(&(group.into(), queue.clone()));
                 let before = first.is_some_and(|first| !first.fresh && *offset < first.offset);
-                !before && !is_foreign(*message) && !given_up.contains(message)
+                let is_consumed = self.merged.topics_of.get(group).is_none_or(|topics| topics.contains(&queue.topic));
+                is_consumed && !before && !is_foreign(*message) && !given_up.contains(message)
             }
             _ => false,
         };

@@ -34,9 +34,13 @@ pub struct Process {
 pub struct Merged {
     /// All events in time order, each with the index of the process that recorded it. Times start at the first event.
     events: Vec<(usize, Timed)>,
+    /// The time of the first event, in microseconds since 1970.
+    pub first_us: i64,
     pub processes: Vec<Process>,
     /// The consumers of all processes.
     pub consumers: Vec<Consumer>,
+    /// The topics that each group consumes, if the caller knows them. A group without an entry consumes all.
+    pub topics_of: BTreeMap<Arc<str>, BTreeSet<Arc<str>>>,
     /// Topics that were read from end to end.
     pub read: BTreeSet<Arc<str>>,
     /// The number of messages seen whose senders recorded no history.
@@ -55,7 +59,7 @@ pub fn merge(histories: &[Recorded]) -> Merged {
         recorded_sends: recorded_sends(histories),
         untold: BTreeSet::new(),
     };
-    let mut merged = Merged::default();
+    let mut merged = Merged { first_us, ..Merged::default() };
     let mut raw: Vec<(usize, i64, Event)> = Vec::new();
     for (index, history) in histories.iter().enumerate() {
         let before = raw.len();

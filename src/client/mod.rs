@@ -108,6 +108,8 @@ pub use producer::{
     Transacted, TransactionError, TransactionProducer,
 };
 pub use recorder::Recorder;
+#[cfg(feature = "simulation")]
+pub(crate) use recorder::found_event;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
 pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};

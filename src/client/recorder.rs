@@ -102,8 +102,11 @@ impl Recorder {
     /// # Errors
     /// [`Error::File`] if it cannot be created.
     pub fn create(path: impl AsRef<Path>) -> Result<Recorder, Error> {
-        let env = ambient();
-        let path = path.as_ref().to_owned();
+        Recorder::create_in(&ambient(), path.as_ref())
+    }
+
+    pub(crate) fn create_in(env: &Env, path: &Path) -> Result<Recorder, Error> {
+        let path = path.to_owned();
         let made = env.disk.open(&path, OpenMode::CreateNew);
         let file = made.map_err(|error| Error::File(format!("cannot create history {}: {error}", path.display())))?;
         let id = env.rng.next_u64() as u32 | 1;
@@ -114,7 +117,7 @@ impl Recorder {
         output.write(&first).map_err(|error| Error::File(format!("history {}: {error}", path.display())))?;
         let inner =
             Arc::new(Inner { env: env.clone(), id, name, path, gathered: Mutex::default(), file: Mutex::new(output) });
-        spawn(flush_periodically(Arc::downgrade(&inner), env));
+        spawn(flush_periodically(Arc::downgrade(&inner), env.clone()));
         Ok(Recorder { inner })
     }
 
@@ -127,7 +130,7 @@ impl Recorder {
 
     /// Records a message found by the final read of a queue.
     pub fn found(&self, message: &Received) {
-        self.add(Event::Found(number_of(message), place_of(message)));
+        self.add(found_event(message));
     }
 
     /// Records that all stored messages of a topic were passed to [`Recorder::found`].
@@ -204,7 +207,8 @@ impl Recorder {
             in_flight.push((number, Promise::of(message)));
         }
         self.add_all(in_flight.iter().map(|(number, _)| Event::Sending(*number)));
-        Sending { recorder: self.clone(), messages: in_flight }
+        let has_chosen_id = messages.iter().any(|message| message.id.is_some());
+        Sending { recorder: self.clone(), messages: in_flight, has_chosen_id }
     }
 
     /// Records that a listener of `group` has consumed these messages, or that a poll has returned them.
@@ -350,6 +354,7 @@ fn delay_of(level: i32) -> Option<Duration> {
 pub(super) struct Sending {
     recorder: Recorder,
     messages: Vec<(u64, Promise)>,
+    has_chosen_id: bool,
 }
 
 impl Sending {
@@ -357,6 +362,8 @@ impl Sending {
     pub fn ended(mut self, result: &Result<Vec<Sent>, SendError>) {
         let messages = std::mem::take(&mut self.messages);
         let events: Vec<Event> = match result {
+            // The place may be that of another call's message with the same id, which has another number.
+            Ok(sent) if self.has_chosen_id && sent.iter().any(|sent| sent.is_duplicate) => unknown(messages).collect(),
             Ok(sent) => messages.into_iter().zip(sent).map(|(message, sent)| success_event(message, sent)).collect(),
             Err(error) if error.may_be_stored() => unknown(messages).collect(),
             Err(_) => messages.into_iter().map(|(number, _)| Event::Refused(number)).collect(),
@@ -380,12 +387,15 @@ fn unknown(messages: Vec<(u64, Promise)>) -> impl Iterator<Item = Event> {
 
 fn success_event((number, promise): (u64, Promise), sent: &Sent) -> Event {
     match promise {
-        // The place may be that of another call's message, which has another number.
-        _ if sent.is_duplicate && sent.failed_attempts.is_empty() => Event::Unknown(number),
         Promise::Stored => Event::Acknowledged(number, (queue_of(&sent.queue), sent.offset.max(0) as u64)),
         Promise::Later(delay) => Event::Scheduled(number, delay),
         Promise::Nothing => Event::Unknown(number),
     }
+}
+
+/// The event for a message that the final read of a queue has found.
+pub(crate) fn found_event(message: &Received) -> Event {
+    Event::Found(number_of(message), place_of(message))
 }
 
 fn queue_of(queue: &MessageQueue) -> Queue {

@@ -33,6 +33,7 @@ mod message;
 mod nameserver;
 #[cfg(feature = "tokio")]
 mod pop;
+mod rehearsal;
 #[cfg(feature = "tokio")]
 mod released;
 #[cfg(feature = "tokio")]

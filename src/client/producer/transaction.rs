@@ -316,6 +316,8 @@ impl Inner {
             message = message.property(properties::TRANSACTION_ORDER_KEY, key);
         }
         message.check(self.settings.body_max)?;
+        // A half message may never be published, so its outcome is recorded as unknown.
+        drop(self.recorded(std::slice::from_mut(&mut message)));
         let mut packet = Packet::of_message(message, &self.client, &self.settings);
         packet.sys_flag |= sys_flag::TRANSACTION_PREPARED;
         Ok(packet)
