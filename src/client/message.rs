@@ -124,6 +124,9 @@ impl Message {
     /// A topic with a de-duplication window stores each id once, so any process can repeat the send, also after a crash.
     /// [`Sent::is_duplicate`](super::Sent::is_duplicate) tells of a repeat. The broker compares only the id: a
     /// different message with the same id is dropped too. Without a window, each send stores a copy with this id.
+    ///
+    /// Each broker knows only its own ids. So an unordered send goes to the queue that the id hashes to, and never to
+    /// another broker. A repeat meets the same broker as long as the topic's route has the same writable queues.
     pub fn id(self, id: impl Into<String>) -> Message {
         Message { id: Some(id.into().into()), ..self }
     }

@@ -230,7 +230,7 @@ impl Run {
         node.losses.add(Loss::Recovery, "", report.damage().count() as u64, node.now());
         let log = Log::new(&node, store, writer);
         let tables = Tables::new(&node, loaded);
-        if !report.had_format && report.exit == Exit::Clean {
+        if !report.had_format && report.exit == Exit::Clean && !is_copy {
             drop_outdated_starts(&mut tables.groups(), &tables.offsets());
         }
         if let Some(bucket) = bucket {

@@ -31,7 +31,14 @@ impl Seller {
         let producer = client.producer(PRODUCERS).retries(0).transactional(move |half| ready(asked.check(&half, &own)));
         let producer = producer.expect("the only one");
         let mut random = Stream::new(env.rng.next_u64(), "seller");
-        while self.has_next(&mut random).await {
+        loop {
+            if !self.has_next(&mut random).await {
+                // `keys_make_progress` asks for more.
+                match self.habits.keys {
+                    0 => break,
+                    _ => continue,
+                }
+            }
             let random = Stream::new(random.below(u64::MAX), "local");
             self.world.spawn(self.node, self.clone().transact(producer.clone(), Arc::clone(&running), random));
         }
@@ -83,6 +90,30 @@ impl Seller {
             _ => LocalTransaction::Unknown,
         }
     }
+}
+
+/// Lets the `seller` go on with new ids, until a local transaction of each key has begun. That may take up to `limit`.
+pub(super) async fn keys_make_progress(seller: &Seller, limit: Duration) -> Verdict {
+    let (world, keys) = (&seller.world, seller.habits.keys);
+    let began = world.now();
+    let mut blocked = BTreeSet::from_iter(0..keys);
+    while let Some(key) = blocked.first() {
+        if world.now() > began + limit {
+            let finding = format!("key {key} is blocked {} s after the last fault", limit.as_secs());
+            return Err(Violation::new("every key makes progress", finding));
+        }
+        seller.set_left(u64::MAX);
+        world.sleep(Duration::from_secs(1)).await;
+        seller.set_left(0);
+        for (at, event) in world.history().timed() {
+            if let Event::Prepared(message) = event
+                && at > began
+            {
+                blocked.remove(&(message % keys));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Checks that each queue has the messages of each of the `keys` in the order in which their local transactions began.

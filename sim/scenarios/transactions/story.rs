@@ -12,7 +12,7 @@ use metaq::proto::remoting::{Command, request};
 
 use super::account::Account;
 use super::back_checks::Schedule;
-use super::client_transactions::keys_keep_their_order;
+use super::client_transactions::{keys_keep_their_order, keys_make_progress};
 use super::on_disk::{LogReader, saved_progress, watch_acknowledgements, watch_progress};
 use crate::bounds::Bounds;
 use crate::checkers::{Promises, Violation, transactions_as_decided};
@@ -88,6 +88,11 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     triggers::end(&world).await;
     faults::heal(&world);
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
+    if habits.keys > 0 {
+        let checked_ms = cluster.config.transaction_time_out + 4 * cluster.config.transaction_check_interval;
+        keys_make_progress(&sellers[0], 2 * RECONNECTED + Duration::from_millis(checked_ms)).await?;
+        world.sleep(2 * RESPONSE_LIMIT).await;
+    }
 
     let distance = plan.thresholds.get(&Threshold::HalfDistance).map_or(ROLL_DISTANCE, |small| small.get() as u64);
     let mut stored = BTreeSet::new();

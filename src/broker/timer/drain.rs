@@ -1,12 +1,12 @@
 //! Tracks the delivery of the timed messages that are due in one second, and retries failures.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
 
 use super::wheel::Slot;
 use crate::env::Millis;
-use crate::proto::PhysicalOffset;
+use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::{Pending, PendingKind, Unit, UnitLog, UnitPosition};
 
 /// The most timer log entries of one second that are loaded into memory at a time, oldest first.
@@ -27,7 +27,7 @@ pub(super) struct Drain {
     /// The timer log entries of this second that recall messages.
     pub recalls: Vec<(UnitPosition, Pending)>,
     unread_recalls: usize,
-    recalled: Arc<BTreeSet<String>>,
+    recalled: Arc<BTreeMap<String, QueueOffset>>,
     /// A delivery stores a copy of the timed message in its real queue. This is the commit log position from which
     /// recovery must search for such copies, to find deliveries that the timer log does not record yet.
     pub scan_from: PhysicalOffset,
@@ -141,13 +141,16 @@ impl Drain {
     }
 
     /// Records the names of the messages that all of [`Drain::unread_recalls`] recall.
-    pub fn on_recalls(&mut self, names: impl IntoIterator<Item = String>) {
+    pub fn on_recalls(&mut self, names: impl IntoIterator<Item = (String, QueueOffset)>) {
         self.unread_recalls = self.recalls.len();
-        Arc::make_mut(&mut self.recalled).extend(names);
+        let recalled = Arc::make_mut(&mut self.recalled);
+        for (name, first) in names {
+            recalled.entry(name).and_modify(|latest| *latest = first.max(*latest)).or_insert(first);
+        }
     }
 
-    /// The names of this second's recalled messages; `None` if there are none.
-    pub fn recalled(&self) -> Option<&Arc<BTreeSet<String>>> {
+    /// The names of this second's recalled messages, each with the offset of its latest recall; `None` if there are none.
+    pub fn recalled(&self) -> Option<&Arc<BTreeMap<String, QueueOffset>>> {
         Some(&self.recalled).filter(|recalled| !recalled.is_empty())
     }
 

@@ -271,15 +271,16 @@ impl<L: UnitLog> Timer<L> {
         Some((*second, drain.unread_recalls().iter().map(|(_, pending)| *pending).collect()))
     }
 
-    /// Records the messages that are recalled in a second, as `TIMER_DEL_UNIQKEY` names them.
-    pub fn on_recalls(&mut self, second: i64, names: Vec<String>) {
+    /// Records the messages that are recalled in a second, as `TIMER_DEL_UNIQKEY` names them, each with the offset at
+    /// which its recall was first stored.
+    pub fn on_recalls(&mut self, second: i64, names: Vec<(String, QueueOffset)>) {
         if let Some(drain) = self.draining.get_mut(&second) {
             drain.on_recalls(names);
         }
     }
 
     /// The names of the messages that are recalled in a second; `None` if there are none.
-    pub fn recalled(&self, second: i64) -> Option<Arc<BTreeSet<String>>> {
+    pub fn recalled(&self, second: i64) -> Option<Arc<BTreeMap<String, QueueOffset>>> {
         self.draining.get(&second)?.recalled().cloned()
     }
 

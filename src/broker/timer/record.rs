@@ -81,6 +81,15 @@ pub fn copy_of<'a>(
             properties::append(added, name, &format!("{SERVED_MARK}{value}"));
         }
     }
+    if again {
+        let is_chosen = properties::find(&text, properties::CHOSEN_ID).is_some();
+        if is_chosen {
+            properties::append(added, properties::CHOSEN_ID, "true");
+        }
+        if is_chosen || properties::find(&text, properties::TIMER_DEL_UNIQKEY).is_some() {
+            properties::append(added, properties::TIMER_FIRST_OFFSET, &first_number(&text, due.number).0.to_string());
+        }
+    }
     let mut add = |name: &str, value: i64| properties::append(added, name, &value.to_string());
     add(properties::TIMER_QUEUE_OFFSET, due.number.0 as i64);
     if again {
@@ -105,8 +114,16 @@ pub const REPLACED: [&str; 4] = [
 const RELATIVE_TIMES: [&str; 2] = [properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS];
 
 /// All properties of which [`copy_of`] gives the copy its own values.
-pub(crate) const REWRITTEN: [&str; 6] =
-    [REPLACED[0], REPLACED[1], REPLACED[2], REPLACED[3], RELATIVE_TIMES[0], RELATIVE_TIMES[1]];
+pub(crate) const REWRITTEN: [&str; 8] = [
+    REPLACED[0],
+    REPLACED[1],
+    REPLACED[2],
+    REPLACED[3],
+    RELATIVE_TIMES[0],
+    RELATIVE_TIMES[1],
+    properties::CHOSEN_ID,
+    properties::TIMER_FIRST_OFFSET,
+];
 
 /// The sign that a delivered copy has before its relative delay. Clients read the same number. When a consumer sends the
 /// message on, the sign tells the delay that is over from one that the consumer has set anew, even to the same value.
@@ -117,6 +134,17 @@ pub fn copied_number(view: &RecordView<'_>) -> Option<u64> {
     // Fast path: nearly no record has this property, so search the bytes before parsing them.
     memchr::memmem::find(view.properties_bytes(), properties::TIMER_QUEUE_OFFSET.as_bytes())?;
     properties::find_number(&view.properties(), properties::TIMER_QUEUE_OFFSET)
+}
+
+/// Where the recall or the message with a chosen id at offset `number` of the timer topic was stored before any roll.
+pub(crate) fn first_number(text: &str, number: QueueOffset) -> QueueOffset {
+    properties::find_number(text, properties::TIMER_FIRST_OFFSET).map_or(number, QueueOffset)
+}
+
+/// Whether a recall that was [first stored](first_number) at `recall` cancels the message of its name at `number`. A later
+/// message with a generated id is a late retry, and is cancelled too. One with a chosen id is a new message.
+pub(crate) fn is_cancelled(text: &str, number: QueueOffset, recall: QueueOffset) -> bool {
+    properties::find(text, properties::CHOSEN_ID).is_none() || first_number(text, number) < recall
 }
 
 /// The name by which a recall refers to the message with these properties: its real topic and UNIQ_KEY.
@@ -208,6 +236,24 @@ mod tests {
         for (now, rolls) in [(two_days, true), (two_days.plus(1000), false)] {
             let kind = pending(&captured, number, now).unwrap().kind;
             assert_eq!(kind == PendingKind::Roll, rolls, "at {now:?}");
+        }
+    }
+
+    #[test]
+    fn a_recall_cancels_a_chosen_id_only_if_it_was_stored_before_also_after_rolls() {
+        let [before, recall, after] = [0, 1, 2].map(QueueOffset);
+        let chosen = "TIMER_OUT_MS\u{1}1\u{2}CHOSEN_ID\u{1}true\u{2}";
+        assert!(is_cancelled(chosen, before, recall) && !is_cancelled(chosen, after, recall));
+        assert!(is_cancelled("", after, recall), "a late retry with a generated id");
+
+        for text in [chosen, "TIMER_OUT_MS\u{1}1\u{2}TIMER_DEL_UNIQKEY\u{1}T+K\u{2}"] {
+            let mut bytes = Vec::new();
+            encode_record(&mut bytes, &NewRecord::copy_of(&captured(), system::TIMER_TOPIC, text)).unwrap();
+            let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { panic!("no record") };
+            let mut rolled = String::new();
+            copy_of(&view, &pending(&view, before, Millis(0)).unwrap(), true, Millis(0), &mut rolled).unwrap();
+            assert_eq!(first_number(&rolled, after), before);
+            assert_eq!(is_cancelled(&rolled, after, before), text != chosen);
         }
     }
 

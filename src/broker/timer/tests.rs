@@ -170,7 +170,7 @@ impl World {
                     Record::Timed { name, .. } => name.to_string(),
                     Record::Copy { .. } => panic!("a copy is in no slot"),
                 });
-                self.timer.on_recalls(second, names.collect());
+                self.timer.on_recalls(second, names.map(|name| (name, QueueOffset(0))).collect());
                 self.timer.due(now, self.end(), 2, &mut due).unwrap();
             }
             if due.is_empty() {
@@ -193,7 +193,8 @@ impl World {
             let copy_of = due.pending.number.0;
             if trims || due.pending.kind == PendingKind::Roll {
                 self.log.push(Record::Timed { name, due: second, recalls, copy_of: Some(copy_of) });
-            } else if self.timer.recalled(due.pending.second).is_some_and(|names| names.contains(&name.to_string())) {
+            } else if self.timer.recalled(due.pending.second).is_some_and(|names| names.contains_key(&name.to_string()))
+            {
                 self.timer.on_done(due, None);
                 continue;
             } else {

@@ -83,7 +83,7 @@ fn id() -> TransactionId {
 
 fn half(offset: u64, position: usize, first: Option<QueueOffset>, checks: u32) -> Half {
     let place = Place { offset: QueueOffset(offset), position: PhysicalOffset(position as u64) };
-    Half { id: id(), place, first, checks, immunity_ms: None, order_key: None, since: Millis(0) }
+    Half { id: id(), place, first, checks, immunity_ms: None, order_key: None, turn: None, since: Millis(0) }
 }
 
 impl World {

@@ -63,6 +63,8 @@ pub struct Half {
     pub immunity_ms: Option<u64>,
     /// The hash of its order key, if it has one.
     pub order_key: Option<u64>,
+    /// The first half message of its transaction, if this one is a copy and has an order key.
+    pub turn: Option<QueueOffset>,
     /// When the message was stored, in monotonic time.
     pub since: Millis,
 }
@@ -156,8 +158,9 @@ pub struct HalfLedger {
     by_topic: BTreeMap<Arc<str>, usize>,
     /// The `ids` that have had [`OVERDUE_CHECKS`] back-checks.
     overdue: BTreeSet<TransactionId>,
-    /// The order key and the first half message of each open transaction that has such a key.
-    turns: BTreeSet<(u64, QueueOffset)>,
+    /// The order key and the first half message of each open transaction that has such a key, with its
+    /// [`Open::turn_shown_by`].
+    turns: BTreeMap<(u64, QueueOffset), QueueOffset>,
     /// Maps each half message of an open transaction to that transaction's current half message.
     halves: BTreeMap<QueueOffset, QueueOffset>,
     /// The next offset to read in the half queue.
@@ -187,6 +190,9 @@ struct Open {
     halves: Vec<OpenHalf>,
     immunity_ms: Option<u64>,
     order_key: Option<u64>,
+    /// The half message from which recovery learns `first`: that one itself, or the newest copy. A repeated send does
+    /// not tell it.
+    turn_shown_by: QueueOffset,
     checks: u32,
     since: Millis,
     attendance: Attendance,
@@ -261,7 +267,7 @@ impl HalfLedger {
     /// half message. If the message precedes the record that committed or gave up its transaction, it only needs
     /// an op record.
     pub fn on_half(&mut self, half: Half) {
-        let Half { id, place, first, checks, immunity_ms, order_key, since } = half;
+        let Half { id, place, first, checks, immunity_ms, order_key, turn, since } = half;
         self.next = self.next.max(QueueOffset(place.offset.0 + 1));
         if self.ahead.remove(&place.offset) {
             return;
@@ -279,6 +285,7 @@ impl HalfLedger {
             halves: Vec::new(),
             immunity_ms,
             order_key,
+            turn_shown_by: place.offset,
             checks,
             since,
             attendance: Attendance::default(),
@@ -286,6 +293,13 @@ impl HalfLedger {
         if first.is_none() {
             // A new local transaction may have begun, and an early back-check would roll it back.
             open.since = since;
+        } else if let Some(turn) = turn {
+            // Recovery may have begun at a repeated send.
+            if let Some(known) = open.turn() {
+                self.turns.remove(&known);
+            }
+            open.first = open.first.min(turn);
+            open.turn_shown_by = open.turn_shown_by.max(place.offset);
         }
         open.checks = open.checks.max(checks);
         self.add_half(open, OpenHalf { send, place });
@@ -320,6 +334,11 @@ impl HalfLedger {
     pub fn has_earlier(&self, half: QueueOffset) -> bool {
         let Some((key, first)) = self.open.get(&half).and_then(Open::turn) else { return false };
         self.turns.range((key, QueueOffset(0))..(key, first)).next().is_some()
+    }
+
+    /// The first half message of the transaction whose current one is `half`, if it has an order key.
+    pub(crate) fn turn_of(&self, half: QueueOffset) -> Option<QueueOffset> {
+        self.open.get(&half)?.turn().map(|(_, first)| first)
     }
 
     /// The half messages that the op record has to list, for the transaction whose current half message is `half`.
@@ -372,6 +391,7 @@ impl HalfLedger {
         let send = self.send_of(half);
         let Some(mut open) = self.open.remove(&half) else { return };
         open.checks = open.checks.saturating_add(u32::from(is_back_check));
+        open.turn_shown_by = place.offset;
         self.add_half(open, OpenHalf { send, place });
     }
 
@@ -478,7 +498,8 @@ impl HalfLedger {
         let open = self.open.first_key_value().map(|(half, _)| *half);
         let owed = self.owed.values().copied();
         let unread = self.ops.iter().rev().take(self.unread).map(|(_, last)| *last);
-        let half = open.into_iter().chain(owed).chain(unread).fold(self.next, QueueOffset::min);
+        let turns = self.turns.values().copied();
+        let half = open.into_iter().chain(owed).chain(unread).chain(turns).fold(self.next, QueueOffset::min);
         while self.ops.front().is_some_and(|(_, last)| *last < half) {
             self.ops.pop_front();
         }
@@ -537,7 +558,7 @@ impl HalfLedger {
                 None => drop(self.by_topic.insert(open.id.real_topic().into(), 1)),
             }
         }
-        self.turns.extend(open.turn());
+        self.turns.extend(open.turn().map(|turn| (turn, open.turn_shown_by)));
         self.open.insert(half, open);
     }
 
@@ -556,7 +577,7 @@ impl HalfLedger {
             self.turns.remove(&turn);
         }
         open.first = later.send;
-        self.turns.extend(open.turn());
+        self.turns.extend(open.turn().map(|turn| (turn, open.turn_shown_by)));
         for known in open.halves.drain(..ended) {
             self.halves.remove(&known.place.offset);
         }

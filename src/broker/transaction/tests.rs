@@ -26,6 +26,7 @@ fn half(key: &str, offset: u64, since: i64) -> Half {
         checks: 0,
         immunity_ms: None,
         order_key: None,
+        turn: None,
         since: Millis(since),
     }
 }
@@ -307,4 +308,22 @@ fn a_send_that_follows_its_rollback_takes_a_new_turn() {
     }
     ledger.on_rolled_back(QueueOffset(2), &[QueueOffset(0)], op(0));
     assert_eq!([1, 2].map(|half| ledger.has_earlier(QueueOffset(half))), [false, true]);
+}
+
+#[test]
+fn a_repeated_transaction_keeps_its_turn_at_a_restart() {
+    let ordered = |key, offset| Half { order_key: Some(7), ..half(key, offset, 0) };
+    let (mut running, mut restarted) = (ledger(), ledger());
+    for (offset, key) in (0..).zip(["placed", "paid", "placed"]) {
+        running.on_half(ordered(key, offset));
+    }
+    assert_eq!(running.progress().half, QueueOffset(0), "only the first send shows the turn");
+
+    let turn = running.turn_of(QueueOffset(2));
+    running.on_put_again(QueueOffset(2), place(3), true);
+    assert_eq!(running.progress().half, QueueOffset(1), "now the copy shows it");
+    restarted.on_half(ordered("paid", 1));
+    restarted.on_half(ordered("placed", 2));
+    restarted.on_half(Half { first: Some(QueueOffset(2)), turn, ..ordered("placed", 3) });
+    assert_eq!([1, 3].map(|half| restarted.has_earlier(QueueOffset(half))), [true, false]);
 }

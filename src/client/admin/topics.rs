@@ -18,7 +18,7 @@ use crate::proto::pages::{Pages, next_key};
 use crate::proto::remoting::requests::{
     DeleteTopicInBroker, DeleteTopicInNamesrv, GetTopicStatsInfo, UpdateAndCreateTopic,
 };
-use crate::proto::remoting::{Command, request};
+use crate::proto::remoting::{Command, request, response};
 
 /// How often, and how long, the creation of a topic asks for its route.
 const ROUTE_PAUSE: Duration = Duration::from_millis(20);
@@ -68,7 +68,10 @@ impl Admin {
             match self.topic_on(broker, topic).await {
                 Ok(Some(found)) if found.write_queue_nums != queues => return exists(found.write_queue_nums),
                 Ok(Some(_)) => {}
-                Ok(None) | Err(Error::Refused { .. }) => self.put_topic_on(&self.master(broker)?, &desired).await?,
+                Ok(None)
+                | Err(Error::Refused {
+                    code: response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED, ..
+                }) => self.put_topic_on(&self.master(broker)?, &desired).await?,
                 Err(error) => return Err(error),
             }
         }

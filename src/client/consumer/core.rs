@@ -273,7 +273,8 @@ impl Core {
             return Ok(());
         }
         let written = self.write_offset(&owned.queue, offset).await;
-        self.note(&owned.commit_failure, written.as_ref().err());
+        // Nothing repeats a manual commit, so its failure would stay in the status. Its caller gets the error.
+        self.note(&owned.commit_failure, written.as_ref().err().filter(|_| self.auto_commits()));
         if written.is_err() {
             // The broker may have this offset or the one before, so the next commit is sent in any case.
             owned.commit_in_doubt.store(true, Ordering::Release);

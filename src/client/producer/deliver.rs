@@ -18,7 +18,7 @@ use crate::client::rules::route::{Route, TEMPLATE_TOPIC};
 use crate::client::timing::Deadline;
 use crate::env::{Canary, Retry};
 use crate::net::Request;
-use crate::proto::message::RecallHandle;
+use crate::proto::message::{RecallHandle, names};
 use crate::proto::remoting::requests::{RecallMessage, SendHeader, SendNames, SendResponse, StoredAs};
 use crate::proto::remoting::{Command, Text, request, response};
 
@@ -83,6 +83,7 @@ impl Inner {
     pub async fn deliver(&self, packet: Packet, target: Target, deadline: Deadline) -> Result<Vec<Sent>, SendError> {
         let clock = &*self.client.env.clock;
         let _permits = self.permits(&packet, deadline).await?;
+        let target = self.pinned(&packet, target, deadline).await?;
         let mut attempts = Attempts::new(self.settings.retries, deadline.at(), matches!(target, Target::Queue(_)));
         let mut failed: Vec<Attempt> = Vec::new();
         loop {
@@ -150,12 +151,22 @@ impl Inner {
     pub async fn deliver_oneway(&self, packet: &Packet) -> Result<(), SendError> {
         let deadline = self.deadline();
         let route = self.route_in_time(&packet.topic, deadline).await?;
-        let queue = self.choose(&route, &Target::Any, packet, None, self.client.env.clock.monotonic());
+        let target = self.pinned(packet, Target::Any, deadline).await?;
+        let queue = self.choose(&route, &target, packet, None, self.client.env.clock.monotonic());
         let queue = queue.ok_or_else(|| Error::NoRoute { topic: packet.topic.clone() })?;
         let address = self.client.master(&queue.broker_name)?;
         let command = self.command(packet, queue).oneway();
         let request = Request::with_shared_body(command, Arc::clone(&packet.body));
         Ok(self.client.connections.send_one_way(&address, request, deadline.left(&*self.client.env.clock)).await?)
+    }
+
+    /// Each broker de-duplicates only its own sends, so a chosen id goes to the queue that it hashes to, and to no other.
+    /// Retry topics have no de-duplication.
+    async fn pinned(&self, packet: &Packet, target: Target, deadline: Deadline) -> Result<Target, Error> {
+        if !matches!(target, Target::Any) || !packet.has_chosen_id || names::is_retry_topic(&packet.topic) {
+            return Ok(target);
+        }
+        self.select_queue(&packet.topic, deadline, |all| by_key(&packet.ids[0], all.len())).await.map(Target::Queue)
     }
 
     fn choose<'q>(
@@ -177,10 +188,6 @@ impl Inner {
         }
         match target {
             Target::Queue(queue) if !self.client.env.canary(Canary::OrderedSendsSpread) => Some(queue),
-            // Each broker de-duplicates only its own sends, so all sends of an id begin at the same one.
-            Target::Any if packet.has_chosen_id && failed.is_none() => {
-                route.writable.get(by_key(&packet.ids[0], route.writable.len()))
-            }
             _ => round_robins.get_mut(&packet.topic)?.pick(&route.writable, failed, latency, now),
         }
     }

@@ -183,7 +183,8 @@ impl Producer {
     }
 
     /// Recalls a message of `topic` that was sent with [`Message::delay`] or [`Message::deliver_at`], and returns its
-    /// id. `handle` is [`Sent::recall_handle`]. After `Ok`, the message is not delivered.
+    /// id. `handle` is [`Sent::recall_handle`]. After `Ok`, the message is not delivered. A later send with the same
+    /// [chosen id](Message::id) is not recalled, but de-duplication counts it as a repeat.
     ///
     /// # Errors
     /// [`Error::Refused`] if the message is already due, or if the broker has

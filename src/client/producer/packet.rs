@@ -34,9 +34,11 @@ pub(super) struct Packet {
 
 /// Whether a message may be batched. RocketMQ supports neither delays nor retry topics for batches.
 pub(super) fn fits_a_batch(message: &Message) -> bool {
-    !message.properties.contains_key(properties::DELAY)
-        && !message.properties.keys().any(|name| name.starts_with("TIMER_") || name == "__STARTDELIVERTIME")
-        && !names::is_retry_topic(&message.topic)
+    !message.properties.contains_key(properties::DELAY) && !is_timed(message) && !names::is_retry_topic(&message.topic)
+}
+
+fn is_timed(message: &Message) -> bool {
+    message.properties.keys().any(|name| name.starts_with("TIMER_") || name == "__STARTDELIVERTIME")
 }
 
 impl Packet {
@@ -46,6 +48,9 @@ impl Packet {
         let has_chosen_id = message.id.is_some();
         let mut properties = String::with_capacity(64);
         message.encode_properties(&id, &mut properties);
+        if has_chosen_id && is_timed(&message) {
+            properties::append(&mut properties, properties::CHOSEN_ID, "true");
+        }
         let compresses = settings.compress_above.is_some_and(|above| message.body.len() >= above);
         let packed = if compresses { pack(settings.compress_with, &message.body) } else { None };
         crate::sometimes!(packed.is_some(), "a producer compressed a body");

@@ -74,7 +74,8 @@ pub enum TransactionError {
     Blocked,
     /// The local transaction has run, and the broker has refused its outcome for good: the transaction had ended
     /// otherwise, as by another process's back-check, or its half message or its topic is gone. After a local commit, the
-    /// application has to publish the message in another way.
+    /// application has to publish the message in another way. With [`Reason::DecisionForgotten`] the broker no longer
+    /// knows how the transaction ended, and may have published the message: look its id up first.
     #[error("the local transaction of message {} ended with {state:?}, which the broker has overruled: {error}", half.message_id)]
     Overruled {
         /// The send result of the half message.
@@ -116,22 +117,22 @@ impl From<Error> for TransactionError {
 ///
 /// ```
 /// # use metaq::client::{LocalTransaction, Message};
-/// # async fn reserve_unless_decided(id: &str) -> LocalTransaction { LocalTransaction::Commit }
-/// # async fn abort_unless_decided(id: &str) -> LocalTransaction { LocalTransaction::Commit }
+/// # async fn reserve_unless_decided(topic: &str, id: &str) -> LocalTransaction { LocalTransaction::Commit }
+/// # async fn abort_unless_decided(topic: &str, id: &str) -> LocalTransaction { LocalTransaction::Commit }
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let data = tempfile::tempdir()?;
 /// # let cluster = metaq::Embedded::start(data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(cluster.nameserver())?;
 /// let producer = client.producer("order-service").transactional(|asked| async move {
-///     // Inserts `Rollback` under the id unless it has an outcome, and returns the outcome that is stored.
-///     abort_unless_decided(&asked.message_id()).await
+///     // Inserts `Rollback` under the topic and id unless they have an outcome, and returns the stored outcome.
+///     abort_unless_decided(&asked.topic, &asked.message_id()).await
 /// })?;
 /// let order = Message::new("Orders", "a book").key("order-17");
 /// let done = producer.send(order, |half| {
 ///     let id = half.message_id.clone();
 ///     // The same with `Commit`, in the database transaction that reserves the goods.
-///     async move { reserve_unless_decided(&id).await }
+///     async move { reserve_unless_decided("Orders", &id).await }
 /// });
 /// let done = done.await?;
 /// assert_eq!(done.state, LocalTransaction::Commit);
@@ -144,7 +145,7 @@ impl From<Error> for TransactionError {
 #[derive(Clone, Debug)]
 pub struct TransactionProducer {
     producer: Producer,
-    /// A transaction holds its message id, and a back-check shares it. So the two never run at once.
+    /// A transaction holds its topic and message id, and a back-check shares them. So the two never run at once.
     ids: Locks,
     /// An ordered transaction holds its topic and key.
     keys: Locks,
@@ -165,7 +166,7 @@ impl ProducerBuilder {
         let ids = Locks::default();
         let running = ids.clone();
         let checker: Checker = Arc::new(move |message: Received| -> BoxFuture<'static, i32> {
-            let Some(held) = running.try_shared(message.message_id()) else {
+            let Some(held) = running.try_shared(lock_name(&message.topic, &message.message_id())) else {
                 crate::sometimes!("a back-check met its running transaction");
                 return Box::pin(async { LocalTransaction::Unknown.code() });
             };
@@ -213,10 +214,11 @@ impl TransactionProducer {
     /// `local` runs only once the broker has the outcome of the group's earlier transactions with this topic and key,
     /// also those of another or a crashed process. An undecided one blocks its key until a back-check or a repeat with
     /// its id decides it. Apache's brokers do not know the key: there the order holds only among this producer's
-    /// transactions that return `Commit` or `Rollback`.
+    /// transactions that return `Commit` or `Rollback`, and whose commit gets a response.
     ///
     /// # Errors
-    /// As [`TransactionProducer::send`]; [`TransactionError::Blocked`] if the wait exceeds the producer's timeout.
+    /// As [`TransactionProducer::send`]; [`TransactionError::Blocked`] if a wait exceeds the producer's timeout. The
+    /// wait for this producer's earlier calls has that timeout, and then the send with its wait at the broker has it anew.
     pub async fn send_ordered<F, D>(
         &self,
         message: Message,
@@ -252,10 +254,11 @@ impl TransactionProducer {
     {
         let inner = &self.producer.inner;
         let clock = &*inner.client.env.clock;
-        let deadline = inner.deadline();
         let packet = inner.half_packet(message, key)?;
         let held =
-            clock.timeout(deadline.left(clock), self.hold(&packet, key)).await.ok_or(TransactionError::Blocked)?;
+            clock.timeout(inner.settings.timeout, self.hold(&packet, key)).await.ok_or(TransactionError::Blocked)?;
+        // A send with only the rest of that time could time out, and leave a half message that blocks the key.
+        let deadline = inner.deadline();
         let target = match key {
             Some(key) => {
                 Target::Queue(inner.select_queue(&packet.topic, deadline, |all| by_key(key, all.len())).await?)
@@ -278,10 +281,10 @@ impl TransactionProducer {
         // The key's next transaction waits for this outcome. So does a repeat of the id, which a late rollback would end.
         let is_awaited = key.is_some() || packet.has_chosen_id && state == LocalTransaction::Rollback;
         if is_awaited
-            && is_temporary(&error)
+            && may_repeat(&half, state, &error)
             && let Ok(command) = inner.end_command(&half, state)
         {
-            spawn(repeat_end(Arc::clone(&inner.client), half.queue.clone(), command, held));
+            spawn(repeat_end(Arc::clone(&inner.client), half.clone(), state, command, held));
         }
         Ok(Transacted { half, state, told: Err(error) })
     }
@@ -290,11 +293,16 @@ impl TransactionProducer {
     async fn hold(&self, packet: &Packet, key: Option<&str>) -> Vec<Exclusive> {
         let mut held = Vec::new();
         if let Some(key) = key {
-            held.push(self.keys.exclusive(format!("{} {key}", packet.topic)).await);
+            held.push(self.keys.exclusive(lock_name(&packet.topic, key)).await);
         }
-        held.push(self.ids.exclusive(packet.ids[0].clone()).await);
+        held.push(self.ids.exclusive(lock_name(&packet.topic, &packet.ids[0])).await);
         held
     }
+}
+
+/// Ids and keys are unique only within their topic.
+fn lock_name(topic: &str, name: &str) -> String {
+    format!("{topic} {name}")
 }
 
 /// A transaction whose local part may run.
@@ -331,7 +339,7 @@ impl Inner {
                 Ok(mut sent) => sent.swap_remove(0),
                 Err(error) => {
                     if let Some(half) = error.unconfirmed.first() {
-                        self.abandon(packet, half).await;
+                        self.abandon(packet, half, false).await;
                     }
                     return Err(error.into());
                 }
@@ -347,8 +355,8 @@ impl Inner {
                 ended = Some(half);
                 continue;
             }
-            self.abandon(packet, &half).await;
             let is_blocked = error.reason() == Some(Reason::TransactionWaits);
+            self.abandon(packet, &half, is_blocked).await;
             return Err(if is_blocked { TransactionError::Blocked } else { error.into() });
         }
     }
@@ -374,9 +382,10 @@ impl Inner {
     }
 
     /// Rolls back a half message whose local transaction will not run. One with a chosen id stays open for a repeat or a
-    /// back-check, because an earlier call may have committed its local transaction.
-    async fn abandon(&self, packet: &Packet, half: &Sent) {
-        if !packet.has_chosen_id
+    /// back-check, because an earlier call may have committed its local transaction. That cannot be if it `is_blocked`:
+    /// then no call has had its turn.
+    async fn abandon(&self, packet: &Packet, half: &Sent, is_blocked: bool) {
+        if (is_blocked || !packet.has_chosen_id)
             && let Err(error) = self.end(half, LocalTransaction::Rollback).await
         {
             tracing::debug!(id = half.message_id, %error, "a half message is left to a back-check");
@@ -419,12 +428,13 @@ async fn ask_end(client: &Arc<Shared>, queue: &MessageQueue, command: Command) -
 }
 
 /// Repeats a commit or rollback until the broker has it, and holds the transaction's key and id meanwhile.
-async fn repeat_end(client: Arc<Shared>, queue: MessageQueue, command: Command, _held: Vec<Exclusive>) {
+async fn repeat_end(client: Arc<Shared>, half: Sent, state: LocalTransaction, command: Command, _held: Vec<Exclusive>) {
+    let queue = &half.queue;
     let mut retry = Retry::every(&client.env.clock, PAUSE_FIRST).with_backoff(2, PAUSE_MAX).within(REPEAT_LIMIT);
     loop {
         retry.pause().await;
-        match ask_end(&client, &queue, command.clone()).await {
-            Err(error) if is_temporary(&error) && !retry.is_over() => {}
+        match ask_end(&client, queue, command.clone()).await {
+            Err(error) if may_repeat(&half, state, &error) && !retry.is_over() => {}
             // A broker that has stored an earlier attempt forgets the outcome at a restart.
             Err(error) if !is_forgotten(&error) => {
                 return tracing::warn!(topic = queue.topic, %error, "the broker has not taken a transaction's outcome");
@@ -432,6 +442,13 @@ async fn repeat_end(client: Arc<Shared>, queue: MessageQueue, command: Command, 
             _ => return,
         }
     }
+}
+
+/// Whether to send the outcome `state` again after `error`. A broker that knows no turns may be Apache's, which publishes
+/// the message once for each commit that reaches it.
+fn may_repeat(half: &Sent, state: LocalTransaction, error: &Error) -> bool {
+    let may_duplicate = !half.takes_turns && state == LocalTransaction::Commit && error.outcome_unknown();
+    is_temporary(error) && !may_duplicate
 }
 
 /// Whether a repeat of an END_TRANSACTION that failed with `error` may succeed.

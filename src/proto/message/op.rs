@@ -2,7 +2,7 @@
 
 use crate::proto::QueueOffset;
 
-/// The flag of a rollback's op record, which leaves later sends of its transaction open. Other op records have 0.
+/// The flag of the op record of a rollback or a give-up, which leaves later sends of its transaction open. Others have 0.
 pub const OP_FLAG_ROLLBACK: i32 = 1;
 
 /// Parses the body of an op record. RocketMQ before 5.1 wrote one offset without a comma.

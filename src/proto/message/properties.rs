@@ -59,6 +59,12 @@ pub(crate) const TRANSACTION_RECEIPT: &str = "TRAN_RECEIPT";
 pub(crate) const TRANSACTION_SENDER: &str = "TRAN_SENDER";
 /// The key by which a half message's transaction waits for earlier ones. The commit removes it. metaq only.
 pub(crate) const TRANSACTION_ORDER_KEY: &str = "TRAN_ORDER_KEY";
+/// On the copy of a half message with an order key: the queue offset of its transaction's first half message.
+pub(crate) const TRANSACTION_TURN: &str = "TRAN_TURN";
+/// Marks a waiting timed message whose id the application has chosen, and may use again after a recall.
+pub(crate) const CHOSEN_ID: &str = "CHOSEN_ID";
+/// On the rolled copy of such a message or of a recall: the offset in the timer topic at which it was first stored.
+pub(crate) const TIMER_FIRST_OFFSET: &str = "TIMER_FIRST_OFFSET";
 /// The number of back-checks of a half message.
 pub const TRANSACTION_CHECK_TIMES: &str = "TRANSACTION_CHECK_TIMES";
 /// The age in seconds below which a half message gets no back-check.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use metaq::client::{Client, Error, Message, MessageQueue, ResetTo};
 use metaq::env::Millis;
 use metaq::proto::body::{SubscriptionGroupConfig, TopicConfig, to_vec};
-use metaq::proto::remoting::Response;
+use metaq::proto::remoting::{Response, request, response};
 
 use super::support::{Seen, push, send};
 use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, route};
@@ -141,4 +141,21 @@ async fn groups_and_offsets_have_the_guards_of_their_commands() {
         admin.clone_offsets("lite", "copy", Some("Orders")).await,
     ];
     assert!(refusals.iter().all(|refusal| matches!(refusal, Err(Error::Invalid(_)))), "{refusals:?}");
+}
+
+#[tokio::test]
+async fn no_topic_is_created_at_a_broker_that_is_too_busy_to_say_whether_it_exists() {
+    let broker = ScriptedServer::start(|_| Some(Response::error(response::SYSTEM_BUSY, "busy"))).await;
+    let brokers = route([("a", 0, &*broker.address)].into_iter()).broker_datas;
+    let cluster = serde_json::json!({ "brokerAddrTable": { "a": brokers[0] }, "clusterAddrTable": { "": ["a"] } });
+    let nameserver = ScriptedServer::start(move |command| {
+        Some(match command.code {
+            request::GET_BROKER_CLUSTER_INFO => Response::success().with_body(cluster.to_string()),
+            _ => Response::error(response::TOPIC_NOT_EXIST, "no such topic"),
+        })
+    });
+    let nameserver = nameserver.await;
+    let error = Client::new(&nameserver.address).unwrap().admin().create_topic("Orders", 2).await.unwrap_err();
+    assert_eq!(error.code(), Some(response::SYSTEM_BUSY), "{error}");
+    assert!(broker.asked(request::UPDATE_AND_CREATE_TOPIC).is_empty());
 }

@@ -323,3 +323,31 @@ async fn sends_may_be_given_up() {
     let error = producer.send_to(Message::new("Orders", "x"), &queue).await.unwrap_err();
     assert_eq!(error.error, Error::NoBroker { broker: "gone".into() });
 }
+
+#[tokio::test]
+async fn a_chosen_id_is_never_sent_to_a_second_broker() {
+    let (a, b) = tokio::join!(ScriptedServer::start(|_| None), ScriptedServer::start(|_| None));
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &a.address), ("b", &b.address)]).await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let producer = client.producer("pg").timeout(Duration::from_millis(500)).start().unwrap();
+    producer.queues("Orders").await.unwrap();
+    let error = producer.send(Message::new("Orders", "a").id("order-17")).await.unwrap_err();
+    assert_eq!(error.attempts.len(), 1, "{error}");
+}
+
+#[tokio::test]
+async fn a_chosen_id_that_is_sent_again_after_its_recall_is_delivered() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let client = cluster.client();
+    let producer = client.producer("pg").start().unwrap();
+    let queues = producer.queues("Orders").await.unwrap();
+    let at = std::time::SystemTime::now() + Duration::from_secs(3);
+    let reminder = |body: &'static str| Message::new("Orders", body).id("reminder-17").deliver_at(at);
+    let handle = producer.send(reminder("wrong")).await.unwrap().recall_handle.unwrap();
+    producer.recall("Orders", &handle).await.unwrap();
+    producer.send(reminder("corrected")).await.unwrap();
+
+    let reader = client.reader().assign(queues).consume_from(metaq::client::ConsumeFrom::First);
+    let mut reader = reader.start().await.unwrap();
+    assert_eq!(reader.poll(LIMIT).await.unwrap()[0].body, "corrected");
+}

@@ -104,3 +104,19 @@ async fn a_simple_consumers_stream_goes_on_after_an_error() {
     client.close().await;
     assert!(stream.next().await.is_none());
 }
+
+#[tokio::test]
+async fn a_failed_manual_commit_is_its_callers_error_and_not_the_status() {
+    let (nameserver, _broker) = broker(|command| match command.code {
+        request::QUERY_CONSUMER_OFFSET => Some(Response::success().with("offset", "0")),
+        request::PULL_MESSAGE if command.ext("queueOffset") == Some("0") => Some(found(1, stored_record(b"m0", ""))),
+        request::UPDATE_CONSUMER_OFFSET => Some(Response::error(response::NO_PERMISSION, "no")),
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let mut consumer = pull(&client).auto_commit(false).start().await.unwrap();
+    assert_eq!(consumer.poll(LIMIT).await.unwrap().len(), 1);
+    consumer.commit().await.unwrap_err();
+    assert_eq!(consumer.status(), ConsumerStatus::Ready);
+}

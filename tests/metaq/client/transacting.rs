@@ -263,14 +263,15 @@ async fn a_key_waits_for_the_transaction_of_a_crashed_process_and_a_repeat_publi
 
     let hasty = cluster.client().producer("order-service").timeout(Duration::from_secs(1));
     let hasty = hasty.transactional(|_| async { LocalTransaction::Unknown }).unwrap();
-    let early = hasty.send_ordered(step("paid"), "order-17", |_| async { panic!("it is not its turn") });
+    let early = hasty.send_ordered(step("changed"), "order-17", |_| async { panic!("it is not its turn") });
     assert_eq!(early.await.unwrap_err(), TransactionError::Blocked);
 
+    // The blocked call has left nothing that blocks the key in turn.
     let restarted = producer(&cluster, LocalTransaction::Unknown, Arc::default());
     let other = Message::new("Orders", "other");
     restarted.send_ordered(other, "order-18", |_| async { LocalTransaction::Rollback }).await.unwrap();
     let mut queue = None;
-    for (name, is_duplicate) in [("placed", true), ("paid", true), ("placed", true), ("shipped", false)] {
+    for (name, is_duplicate) in [("placed", true), ("paid", false), ("placed", true), ("shipped", false)] {
         let done =
             restarted.send_ordered(step(name), "order-17", |_| async { LocalTransaction::Commit }).await.unwrap();
         assert_eq!((done.half.is_duplicate, done.told), (is_duplicate, Ok(())), "{name}");
@@ -302,4 +303,64 @@ async fn a_key_waits_until_a_failed_commit_has_been_repeated() {
         LocalTransaction::Commit
     });
     assert_eq!(paid.await.unwrap().told, Ok(()));
+}
+
+#[tokio::test]
+async fn the_wait_for_an_earlier_call_does_not_shorten_the_send() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    let (timeout, local) = (Duration::from_secs(1), Duration::from_millis(200));
+    let producer = cluster.client().producer("order-service").timeout(timeout);
+    let producer = producer.transactional(|_| async { LocalTransaction::Unknown }).unwrap();
+    let send = || {
+        producer.send_ordered(Message::new("Orders", "a"), "key", move |_| async move {
+            tokio::time::sleep(local).await;
+            LocalTransaction::Unknown
+        })
+    };
+    let began = std::time::Instant::now();
+    let (first, second) = tokio::join!(send(), send());
+    assert_eq!((first.unwrap().told, second.unwrap_err()), (Ok(()), TransactionError::Blocked));
+    assert!(began.elapsed() >= timeout + local / 2);
+}
+
+#[tokio::test]
+async fn the_repeat_of_a_transaction_that_was_given_up_is_published() {
+    let cluster = Cluster::start(1, &format!("{EAGER}transactionCheckMax=1\ndeduplicationWindowMs=600000\n")).await;
+    cluster.make_topic("Orders", 1).await;
+    let seen = seen(&cluster).await;
+    let producer = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let order = || Message::new("Orders", "a").id("order-17");
+    // It is a duplicate until the broker gives it up.
+    let is_new = async || {
+        let done = producer.send(order(), |_| async { LocalTransaction::Unknown }).await.unwrap();
+        !done.half.is_duplicate
+    };
+    assert!(is_new().await);
+    eventually(is_new).await;
+    eventually(async || producer.send(order(), |_| async { LocalTransaction::Commit }).await.is_ok()).await;
+    eventually(async || *seen.lock() == ["a"]).await;
+}
+
+#[tokio::test]
+async fn an_id_in_another_topic_is_another_transaction() {
+    let cluster = Cluster::with_orders(1, 1).await;
+    cluster.make_topic("Payments", 1).await;
+    let producer = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let message = |topic: &str| Message::new(topic, "a").id("order-17");
+    let nested =
+        async { producer.send(message("Payments"), |_| async { LocalTransaction::Commit }).await.unwrap().state };
+    assert_eq!(producer.send(message("Orders"), |_| nested).await.unwrap().told, Ok(()));
+}
+
+/// Apache's broker would publish the message once for each of them.
+#[tokio::test]
+async fn a_commit_without_a_response_is_not_repeated_to_a_broker_without_turns() {
+    let broker = ScriptedServer::start(|command| (command.code != request::END_TRANSACTION).then(sent_response)).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
+    let client = metaq::client::Client::new(&nameserver.address).unwrap();
+    let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
+    let send = |state| producer.send_ordered(Message::new("Orders", "a"), "key", move |_| async move { state });
+    assert!(send(LocalTransaction::Commit).await.unwrap().told.unwrap_err().outcome_unknown());
+    send(LocalTransaction::Unknown).await.unwrap();
+    assert_eq!(broker.asked(request::END_TRANSACTION).len(), 1);
 }

@@ -571,6 +571,23 @@ async fn a_group_of_version_9_that_never_committed_goes_on_where_it_pulls() {
     assert_eq!(served_at(&client, "cg", 5).await, 5, "the old start would lead it back to 0");
 }
 
+#[tokio::test]
+async fn an_old_start_holds_if_the_offsets_are_only_a_copy() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..5).await;
+    client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+
+    let broker = broker.restarted_after(async |_, root| {
+        put_start_of_version_9(root, "cg");
+        std::fs::write(root.join("config/consumerOffset.json"), r#"{"isCopy":true,"offsetTable":{}}"#).unwrap();
+    });
+    let broker = broker.await;
+    let client = broker.client().await;
+    client.join_as(pull("cg"), 1).await;
+    assert_eq!(served_at(&client, "cg", 5).await, 0);
+}
+
 #[test]
 fn version_9_opens_with_its_starts_and_idle_times() {
     let folder = crate::released::unpack("9/starts.tar.gz");

@@ -193,6 +193,11 @@ impl Seller {
         self.left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     }
 
+    /// Sets the number of messages that are still to be sent.
+    pub(crate) fn set_left(&self, left: u64) {
+        self.left.store(left, Ordering::Relaxed);
+    }
+
     fn start(&self) {
         if self.habits.library {
             self.world.spawn(self.node, self.clone().sell_by_library());

@@ -1,6 +1,6 @@
 //! One round of the `TimerActor`: indexes new timed messages, then delivers those that are due.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ const CONFIRMED_POLL_MS: i64 = 50;
 struct TimedDue {
     due: TimerDue,
     now: Millis,
-    recalled: Option<Arc<BTreeSet<String>>>,
+    recalled: Option<Arc<BTreeMap<String, QueueOffset>>>,
     again: bool,
 }
 
@@ -49,8 +49,9 @@ impl Due for TimedDue {
     fn resolve<'r>(&self, view: &RecordView<'r>, added: &mut String) -> Result<DueMessage<'r>, DueError> {
         let message = record::copy_of(view, &self.due.pending, self.again, self.now, added)?;
         if let Some(recalled) = self.recalled.as_ref().filter(|_| !self.again) {
-            let name = record::recall_name(&view.properties());
-            if name.is_some_and(|name| recalled.contains(&name)) {
+            let text = view.properties();
+            let recall = record::recall_name(&text).and_then(|name| recalled.get(&name).copied());
+            if recall.is_some_and(|recall| record::is_cancelled(&text, self.due.pending.number, recall)) {
                 crate::sometimes!("a recalled message was withheld when it was due");
                 return Err(DueError::Recalled);
             }
@@ -229,10 +230,13 @@ impl State {
         while let Some((second, recalls)) = timer.unread_recalls() {
             let mut names = Vec::new();
             for recall in recalls {
-                let name = read_record(&self.log, recall.record, |view| record::recalled_names(&view.properties()));
+                let name = read_record(&self.log, recall.record, |view| {
+                    let text = view.properties();
+                    (record::recalled_names(&text), record::first_number(&text, recall.number))
+                });
                 match name {
                     Ok(_) if self.node.env.canary(Canary::TimerForgetsRecalls) => {}
-                    Ok(name) => names.extend(name),
+                    Ok((named, first)) => names.extend(named.into_iter().map(|name| (name, first))),
                     Err(ReadError::Never(_)) => {}
                     Err(ReadError::Later(error)) => return Err(io::Error::other(error)),
                 }

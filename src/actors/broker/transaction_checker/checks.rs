@@ -11,7 +11,8 @@ use super::{Outcomes, State, TransactionMessage};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::broker::transaction::sender::Recipients;
 use crate::broker::transaction::{
-    CheckRules, Decision, Due, DueKind, Patience, Place, ROLL_DISTANCE, TransactionId, put_again_edits,
+    CheckRules, Decision, Due, DueKind, OP_FLAG_ROLLBACK, Patience, Place, ROLL_DISTANCE, TransactionId,
+    put_again_edits,
 };
 use crate::broker::{Effect, Report};
 use crate::config::NO_CHECK_MAX;
@@ -19,7 +20,7 @@ use crate::env::{Canary, Threshold, debug_invariant};
 use crate::proto::grpc::handles::with_receipt;
 use crate::proto::message::{BodyCrc, NewRecord, Parsed, RecordView, hash, parse, properties, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
-use crate::store::AppendBatch;
+use crate::store::{AppendBatch, UniqueSend};
 
 /// The maximum number of transactions in one step of a round of back-checks.
 const STEP_MAX: usize = 256;
@@ -220,6 +221,8 @@ impl State {
         let record = restore::read(&self.log, due.position, &mut bytes)?;
         if due.kind == DueKind::GiveUp {
             let item = self.push_given_up(due.half, &record, batch)?;
+            // As after a rollback, the message is not published. So a repeat of its id must not count as a duplicate.
+            batch.items[item].unique = Some(UniqueSend::rollback(&id.group, id.real_topic(), &id.key));
             return Ok(Some(Step { due, id, item, recipients: Recipients::Later }));
         }
         let recipients = self.recipients(&record, &id);
@@ -250,7 +253,9 @@ impl State {
         let checks = ledger.checks_of(half).saturating_add(u32::from(counts)).to_string();
         let first = ledger.send_of(half).0.to_string();
         let text = with_receipt(record, &self.node.settings().config.broker_name);
-        let edits = put_again_edits(&checks, &first);
+        let turn = ledger.turn_of(half).map(|turn| turn.0.to_string());
+        let mut edits = Vec::from(put_again_edits(&checks, &first));
+        edits.extend(turn.as_deref().map(|turn| properties::Edit::Set(properties::TRANSACTION_TURN, turn)));
         let tags_code = properties::find(&text, properties::TAGS).map_or(0, hash::tags_code);
         let copy = NewRecord { edits: &edits, ..NewRecord::copy_of(record, system::TRANS_HALF_TOPIC, &text) };
         let group = batch.next_group();
@@ -276,7 +281,7 @@ impl State {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, tags_code)?;
         }
         let named = self.ledger.as_ref().map_or(Vec::new(), |ledger| ledger.op_of(half));
-        let op = self.push_op(batch, group, &named, 0).inspect_err(|_| {
+        let op = self.push_op(batch, group, &named, OP_FLAG_ROLLBACK).inspect_err(|_| {
             batch.bytes.truncate(bytes);
             batch.items.truncate(items);
         })?;

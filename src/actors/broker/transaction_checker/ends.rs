@@ -124,14 +124,19 @@ impl State {
         let half = match ledger.on_end(end, self.node.now()) {
             Verdict::Decide(half) => half,
             Verdict::Ended(stands) => return Err(has_ended(end, stands)),
-            Verdict::Immune | Verdict::Unknown => return Err(BrokerError::NoHalfMessage),
+            Verdict::Immune => return Err(BrokerError::NoHalfMessage),
+            Verdict::Unknown => return Err(not_followed()),
         };
         if writes.has_end_of(half) {
             return Ok(Prepared::Later);
         }
-        if ledger.has_earlier(half) || self.log.store.confirmed() < self.doubtful_end {
+        if ledger.has_earlier(half) {
             crate::sometimes!("a transaction waited for an earlier one of its key");
             return Err(BrokerError::TransactionWaits { id: end.id.key.to_string() });
+        }
+        // A producer rolls back after `TransactionWaits`. Here an earlier call may have had its turn, so the error differs.
+        if self.log.store.confirmed() < self.doubtful_end {
+            return Err(outcome_unknown("an earlier decision is stored but not yet durable"));
         }
         Ok(Prepared::Done)
     }
@@ -176,7 +181,7 @@ impl State {
                 crate::sometimes!("a producer decided after its immunity time");
                 return Err(BrokerError::TransactionImmune { id: end.id.key.to_string() });
             }
-            Verdict::Unknown => return Err(BrokerError::NoHalfMessage),
+            Verdict::Unknown => return Err(not_followed()),
         };
         if writes.has_end_of(half) {
             crate::sometimes!("two decisions of a transaction met in one append");
@@ -277,7 +282,11 @@ impl State {
             queue_id: restore::queue_for(&self.node, &self.tables, &topic, queue_id),
             sys_flag: sys_flag::with_transaction_type(record.sys_flag(), sys_flag::TRANSACTION_COMMIT),
             prepared_transaction_offset: position.0 as i64,
-            edits: &[Edit::Remove(properties::TRANSACTION_SENDER), Edit::Remove(properties::TRANSACTION_ORDER_KEY)],
+            edits: &[
+                Edit::Remove(properties::TRANSACTION_SENDER),
+                Edit::Remove(properties::TRANSACTION_ORDER_KEY),
+                Edit::Remove(properties::TRANSACTION_TURN),
+            ],
             ..NewRecord::copy_of(&record, &topic, &text)
         };
         let group = writes.batch.next_group();
@@ -380,6 +389,11 @@ fn has_ended(end: &End, stands: Option<Decision>) -> BrokerError {
         Some(decision) => BrokerError::TransactionEnded { id, decision },
         None => BrokerError::TransactionEndedBefore { id },
     }
+}
+
+/// The producer's error for a half message that is stored, but not in the ledger yet. A repeat or a back-check ends it.
+fn not_followed() -> BrokerError {
+    outcome_unknown("the half message is stored but not yet confirmed and read")
 }
 
 /// The producer's error for a half message that cannot be read.

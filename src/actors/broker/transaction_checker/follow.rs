@@ -13,7 +13,7 @@ use crate::broker::transaction::{
 };
 use crate::broker::{Effect, Report};
 use crate::env::{Canary, Millis, Threshold};
-use crate::proto::message::{sys_flag, system};
+use crate::proto::message::{properties, sys_flag, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, ConsumeQueue, StoreError};
 
@@ -193,6 +193,8 @@ fn each_half(
                             checks: facts.checks,
                             immunity_ms: facts.immunity_ms,
                             order_key: order_key_of(&view.properties()),
+                            turn: properties::find_number(&view.properties(), properties::TRANSACTION_TURN)
+                                .map(QueueOffset),
                             since: Millis(0),
                         };
                         take(Read { half, age_ms });
@@ -357,6 +359,21 @@ mod tests {
         ops.lower_max(0);
         assert_eq!(open_after_recovery(), 0);
         ops.publish(1);
+        broker.stop(LIMIT).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_half_message_that_is_not_read_yet_is_not_said_to_be_gone() {
+        let (_data, broker) = start("").await;
+        let backend = broker.watched().upgrade().unwrap();
+        backend.transactions.load().await.unwrap();
+        let half = Place { offset: QueueOffset(0), position: backend.log.store.end() };
+        append(&backend.node, &backend.log, system::TRANS_HALF_TOPIC, b"a", HALF_PROPERTIES).await;
+        let halves = backend.log.queue(system::TRANS_HALF_TOPIC, 0).unwrap();
+        halves.lower_max(0);
+        let turn = super::super::TransactionRequest::Turn { half, group: "pg".into(), id: None };
+        assert_ne!(backend.transactions.request(turn).await, Err(crate::broker::BrokerError::NoHalfMessage));
+        halves.publish(1);
         broker.stop(LIMIT).await.unwrap();
     }
 

@@ -4,11 +4,12 @@ use std::net::SocketAddr;
 
 use crate::broker::BrokerError;
 use crate::broker::timer::DueSecond;
+use crate::broker::timer::record::{first_number, is_cancelled};
 use crate::env::Millis;
 use crate::ops::admin::unreadable;
-use crate::proto::PhysicalOffset;
 use crate::proto::body::whereabouts::{FoundMessage, MessageState};
 use crate::proto::message::{BodyCrc, ids, lite, properties, record, system};
+use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::Store;
 use crate::store::index::{KeyQuery, QUERY_RECORDS_MAX};
 
@@ -101,6 +102,12 @@ impl Record {
 
     pub(super) fn is_recall(&self) -> bool {
         self.property(properties::TIMER_DEL_UNIQKEY).is_some()
+    }
+
+    /// Whether this is a recall that cancels `message`, a timed message with the same id.
+    pub(super) fn cancels(&self, message: &Record) -> bool {
+        let first = first_number(&self.properties, QueueOffset(self.offset));
+        self.is_recall() && is_cancelled(&message.properties, QueueOffset(message.offset), first)
     }
 
     /// When a record of the timer topic is delivered.

@@ -64,7 +64,7 @@ impl Finder<'_> {
     /// `records`.
     pub(super) fn delayed(&self, newest: &Record, records: &[Record]) -> FoundMessage {
         let due = self.due(newest);
-        let state = match records.iter().any(|other| other.is_recall() && other.timer_due() == Some(due)) {
+        let state = match records.iter().any(|other| other.cancels(newest) && other.timer_due() == Some(due)) {
             true => MessageState::Recalled,
             false if due > self.parts.node.wall() => MessageState::Waiting,
             false => MessageState::Due,
