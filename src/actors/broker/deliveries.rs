@@ -17,7 +17,7 @@ use crate::store::{AppendBatch, StoreError, Trouble};
 /// The size at which a batch of due messages is sent to the log writer. The message that exceeds it ends the batch.
 const APPEND_BYTES: usize = 4 << 20;
 /// The most properties that a delivered copy may remove or replace ([`Due::REPLACED`]).
-const REPLACED_MAX: usize = 6;
+const REPLACED_MAX: usize = 8;
 
 /// A delayed or timed message whose delivery time has come.
 pub trait Due: Sync {
@@ -156,6 +156,7 @@ impl Deliveries {
             crate::sometimes!("a due message of a deleted topic was dropped");
             return Err(Outcome::Never(DueError::TopicDeleted));
         }
+        const { assert!(D::REPLACED.len() <= REPLACED_MAX) };
         let mut edits = [Edit::Append(&self.added); REPLACED_MAX + 1];
         for (edit, name) in edits.iter_mut().zip(D::REPLACED) {
             *edit = Edit::Remove(name);

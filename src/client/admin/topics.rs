@@ -68,10 +68,9 @@ impl Admin {
             match self.topic_on(broker, topic).await {
                 Ok(Some(found)) if found.write_queue_nums != queues => return exists(found.write_queue_nums),
                 Ok(Some(_)) => {}
-                Ok(None)
-                | Err(Error::Refused {
-                    code: response::NO_PERMISSION | response::REQUEST_CODE_NOT_SUPPORTED, ..
-                }) => self.put_topic_on(&self.master(broker)?, &desired).await?,
+                Ok(None) | Err(Error::Refused { code: response::NO_PERMISSION, .. }) => {
+                    self.put_topic_on(&self.master(broker)?, &desired).await?
+                }
                 Err(error) => return Err(error),
             }
         }

@@ -151,7 +151,8 @@ async fn no_topic_is_created_at_a_broker_that_is_too_busy_to_say_whether_it_exis
     let nameserver = ScriptedServer::start(move |command| {
         Some(match command.code {
             request::GET_BROKER_CLUSTER_INFO => Response::success().with_body(cluster.to_string()),
-            _ => Response::error(response::TOPIC_NOT_EXIST, "no such topic"),
+            request::GET_ROUTEINFO_BY_TOPIC => Response::error(response::TOPIC_NOT_EXIST, "no such topic"),
+            _ => Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "not supported"),
         })
     });
     let nameserver = nameserver.await;
