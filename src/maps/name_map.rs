@@ -135,7 +135,7 @@ impl<V> NameMap<V> {
     }
 
     fn reindex(&mut self, shards: usize) {
-        self.shards = smallvec::from_elem(Shard::new(), shards);
+        self.shards = std::iter::repeat_with(Shard::new).take(shards).collect();
         (0..self.len()).for_each(|at| self.index(at));
     }
 }
