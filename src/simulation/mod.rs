@@ -32,6 +32,8 @@ mod panics;
 mod process;
 mod report;
 mod run;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 use std::ops::Range;
