@@ -25,61 +25,51 @@ pub const SETTINGS: [&str; 7] = [
 ];
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_1_that_was_stopped_opens_whole() {
     opens_whole(1, "stopped").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_1_that_was_killed_opens_whole() {
     opens_whole(1, "killed").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_2_that_was_stopped_opens_whole() {
     opens_whole(2, "stopped").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_2_that_was_killed_opens_whole() {
     opens_whole(2, "killed").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_7_that_was_stopped_opens_whole() {
     opens_whole(7, "stopped").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_7_that_was_killed_opens_whole() {
     opens_whole(7, "killed").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_8_that_was_stopped_opens_whole() {
     opens_whole(8, "stopped").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_8_that_was_killed_opens_whole() {
     opens_whole(8, "killed").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_9_that_was_stopped_opens_whole() {
     opens_whole(9, "stopped").await;
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_store_of_version_9_that_was_killed_opens_whole() {
     opens_whole(9, "killed").await;
 }

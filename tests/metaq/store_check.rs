@@ -136,7 +136,6 @@ fn every_damaged_byte_of_a_protected_field_is_found() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn every_damaged_byte_of_a_protected_field_is_found_in_the_other_records() {
     damage_protected_fields(|record| !record.is_multiple_of(7));
 }
@@ -185,7 +184,6 @@ fn every_damaged_byte_of_the_index_is_found() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn every_damaged_byte_of_the_further_index_entries_is_found() {
     damage_index(index_entry(6)..index_entry(49));
 }

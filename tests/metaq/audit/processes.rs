@@ -148,6 +148,7 @@ async fn check_promises_under_faults(stage: &Stage) {
 }
 
 #[tokio::test]
+#[ignore = "long tier"]
 async fn killed_and_paused_sync_flush_keeps_its_promises() {
     let stage = Stage::new(&["flushDiskType=SYNC_FLUSH"]);
     check_promises_under_faults(&stage).await;
@@ -180,7 +181,6 @@ fn a_dropped_message_is_found(histories: &Path) {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_log_that_was_cut_while_its_broker_was_down_is_found() {
     let stage = Stage::new(&["flushDiskType=SYNC_FLUSH"]);
     let _nameserver = stage.start_nameserver();

@@ -5,7 +5,6 @@ use tempfile::TempDir;
 use crate::support::{Server, run, text};
 
 #[test]
-#[ignore = "long tier"]
 fn mqadmins_names_and_options_work() {
     let server = Server::start();
     let mqadmin = |args: &[&str]| server.run(&[&["mqadmin"], args].concat());

@@ -99,7 +99,6 @@ fn a_mapped_port_can_be_told_after_the_start() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn with_failover_commands_for_topics_work_outside_and_those_for_members_are_refused() {
     let mut trio = Trio::new(&[]);
     for n in 0..3 {

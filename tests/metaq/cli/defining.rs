@@ -191,7 +191,6 @@ fn up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_new_master_gets_topics_groups_offsets_and_users_with_their_secrets() {
     let settings = set_flags(&[
         "authenticationEnabled=true",

@@ -55,7 +55,6 @@ fn finding(server: &Server, group: &str, patience: &str, cause: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_diagnosis() {
     let server = Server::with_http(&[]);
     prepare(&server, "g", 2);
@@ -90,7 +89,6 @@ async fn a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_di
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
     let server = Server::with_http(&[]);
     prepare(&server, "failing", 1);
@@ -148,7 +146,6 @@ async fn members_that_subscribe_differently_or_leave_queues_alone_are_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn slow_consumers_idle_members_and_a_hot_queue_are_told_apart() {
     let server = Server::start();
     for (group, queues, send) in [("slow", 2, "slow"), ("hot", 4, "hot --queue 2"), ("idle", 1, "idle")] {
@@ -175,7 +172,6 @@ async fn slow_consumers_idle_members_and_a_hot_queue_are_told_apart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
@@ -231,7 +227,6 @@ async fn a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn trouble_without_a_lag_is_found_and_listed_for_scripts() {
     let server = Server::start();
     for group in ["dying", "moved", "mute", "twins", "well"] {
@@ -270,7 +265,6 @@ async fn trouble_without_a_lag_is_found_and_listed_for_scripts() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_compares_the_topics_behind_the_first_page() {
     let server = Server::start_nameserver(&[]);
     let _brokers = [("broker-a", 6), ("broker-b", 4)].map(|(name, last_perm)| {
@@ -340,7 +334,6 @@ async fn what_a_filter_leaves_out_is_no_lag_and_a_misspelt_one_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn a_listener_that_hangs_consumes_nothing() {
     let server = Server::start();
     prepare(&server, "g", 1);
@@ -353,7 +346,6 @@ async fn a_listener_that_hangs_consumes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn a_refused_consumer_is_named_with_the_reason() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
     let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));

@@ -42,7 +42,6 @@ async fn a_search_by_key_says_when_large_messages_have_cut_it() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_search_says_when_it_lacks_waiting_messages_or_traces() {
     let server = Server::with(&set_flags(&["traceTopicEnable=true"]));
     server.done("topic create T -q 1");
@@ -80,7 +79,6 @@ async fn a_period_that_ends_before_it_begins_is_refused() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_message_that_fits_only_compressed_is_resent() {
     let server = Server::start();
     let body = "x".repeat(6 << 20);

@@ -27,7 +27,6 @@ fn key_queues(server: &Server, topic: &str) -> String {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn each_command_that_changes_the_queues_of_keys_refuses_or_pauses() {
     let server = Server::start();
     server.done("topic create Fifo -q 2 --type fifo");
@@ -77,7 +76,6 @@ fn a_key_waits_for_its_broker() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_lite_topic_waits_for_its_broker() {
     let server = Server::start();
     let second = start_second(&server, &[]);
@@ -125,7 +123,6 @@ async fn a_pause_and_a_retirement_wait_for_lite_groups() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_group_skips_nothing_at_a_broker_that_gets_its_topic_later() {
     let server = Server::with(&set_flags(&[OLD_LOG]));
     let _second = start_second(&server, &[]);
@@ -161,7 +158,6 @@ fn the_lag_counts_a_broker_that_no_member_has_reached() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_result_without_one_group_is_a_failure() {
     let server = Server::start();
     let second = start_second(&server, &[]);
@@ -238,7 +234,6 @@ fn a_name_that_has_stopped_is_missed_until_it_is_retired() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn one_process_runs_several_groups_and_keeps_their_number() {
     let data = tempfile::TempDir::new().unwrap();
     let server = Server::in_directory(data.path(), &["--groups", "3", "--http", "127.0.0.1:0"]);

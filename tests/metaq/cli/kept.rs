@@ -103,7 +103,6 @@ async fn malformed_connections_are_logged_once_and_counted() {
 
 /// Buffers of large frames are given back to the system, also when many came at once.
 #[tokio::test]
-#[ignore = "long tier"]
 async fn large_frames_leave_no_memory_behind() {
     const BYTES: usize = 12_000_000;
     let server = Server::start();

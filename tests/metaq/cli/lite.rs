@@ -89,7 +89,6 @@ fn tail_prints_all_of_a_name_wherever_its_messages_lie() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn mistakes_are_named() {
     let server = Server::start();
     assert!(server.run("topic create Chat --type lite").says("'a first message' --lite NAME"));

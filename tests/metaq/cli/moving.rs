@@ -15,7 +15,6 @@ fn with_second(settings: &[&str]) -> (Server, Server) {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_replacement_gives_all_reasons_before_any_change() {
     let (server, _second) = with_second(&["maxMessageSize=1024", "messageDelayLevel=1s"]);
     server.done("topic create Fifo --type fifo -b broker-a");
@@ -35,7 +34,6 @@ fn a_replacement_gives_all_reasons_before_any_change() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_broker_is_replaced_and_the_replacement_is_undone() {
     let (server, _second) = with_second(&[]);
     server.done("topic create Fifo -q 2 --order -b broker-a");
@@ -72,7 +70,6 @@ fn a_broker_is_replaced_and_the_replacement_is_undone() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn the_api_takes_one_step_for_each_call() {
     let (server, _second) = with_second(&[]);
     let mut plan = Value::Null;
@@ -99,7 +96,6 @@ fn the_api_takes_one_step_for_each_call() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn remaining_counts_all_that_a_broker_owes() {
     let (server, _second) = with_second(&[]);
     server.done("topic create %DLQ%g -q 1 -b broker-a");
@@ -142,7 +138,6 @@ fn remaining_waits_on_while_the_broker_restarts() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn every_list_names_a_broker_that_does_not_respond() {
     let (server, second) = with_second(&[]);
     server.done("broker init new --from broker-a --yes");

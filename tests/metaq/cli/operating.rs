@@ -62,7 +62,6 @@ fn a_drained_broker_serves_only_consumers_also_after_a_restart() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn mqadmin_imports_inspects_and_cleans() {
     let server = Server::start();
     let directory = TempDir::new().unwrap();

@@ -61,7 +61,6 @@ fn the_pause_of_each_command_fails_health_and_is_cancelled_or_resumed() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_paused_topic_is_opened_only_by_finishing_its_pause() {
     let server = with_lag(1, "--type fifo");
     let definition = server.done("cluster export");
@@ -115,7 +114,6 @@ fn a_pause_passes_a_lost_nameserver() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
     let server = with_lag(3, "--type fifo");
     server.done("broker init broker-b --from broker-a --yes");
@@ -134,7 +132,6 @@ fn a_replacement_leaves_the_keys_where_its_pause_has_put_them() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_plain_topic_whose_queues_are_locked_is_paused() {
     let server = with_lag(2, "");
     let client = server.client().await;

@@ -28,7 +28,6 @@ async fn load(producer: Arc<Producer>, name: usize, sent: Arc<Mutex<BTreeSet<Str
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_group_is_restarted_under_load_and_no_client_notices() {
     // With fewer than two nodes a send is refused, so that it is tried again, and not stored on one.
     let mut group = Group::start(&["minInSyncReplicas=2"]);

@@ -41,7 +41,6 @@ fn a_search_pages_through_a_topic_and_finds_compressed_bodies() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
     let server = Server::start();
     server.run_with("send T -f - -t paid -k a -k b -p region=eu -p TIMER_ID=7", b"\xff\x00\n");
@@ -108,7 +107,6 @@ fn a_load_keeps_each_message_group_and_in_an_ordered_topic_each_key_in_order() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn each_dead_letter_is_redriven_once_and_all_can_be_paged_exported_and_discarded() {
     let server = Server::start();
     server.done("group create g");

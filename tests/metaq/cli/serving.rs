@@ -17,7 +17,6 @@ fn serve_at(server: &Server, address: &str) {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_tries_the_service_address_and_sees_who_responds() {
     let grpc = format!("127.0.0.1:{}", free_port());
     let server = Server::with(&["--grpc", &grpc]);

@@ -118,7 +118,6 @@ async fn a_change_is_registered_by_itself() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_broker_registers_topics_that_are_more_than_a_frame() {
     let cluster = Cluster::without_brokers().await;
     let broker = cluster.start_broker("").await;

@@ -16,7 +16,6 @@ fn warns(trio: &Trio, expected: &[&str]) -> Ended {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
     let mut trio = Trio::start(&[]);
     warns(&trio, &[]);
@@ -51,7 +50,6 @@ fn users_and_a_drain_outlast_a_switch_over_without_inner_credentials() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that_is_cut_off() {
     let mut trio = Trio::start(&[]);
     let moved = (trio.master() + 1) % 3;

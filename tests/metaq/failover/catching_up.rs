@@ -49,7 +49,6 @@ impl Pair {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_returning_group_gets_modes_and_loses_deleted_dead_letters() {
     let (pair, second) = Pair::start();
     let node = &pair.node;
@@ -122,7 +121,6 @@ fn a_group_that_is_down_holds_up_only_commands_about_its_own_topics() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn an_undo_finishes_a_partial_undo_of_the_last_reset() {
     let (pair, _second) = Pair::start();
     let node = &pair.node;
@@ -144,7 +142,6 @@ fn an_undo_finishes_a_partial_undo_of_the_last_reset() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_reset_waits_until_a_hanging_slave_has_left_the_set() {
     let trio = Trio::start(&["haMaxTimeSlaveNotCatchup=6000"]);
     trio.send("first");

@@ -39,7 +39,6 @@ fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_master() {
     let mut trio = Trio::start(&["mappedFileSizeCommitLog=8192", "maxMessageSize=4096"]);
     trio.done(&["topic", "create", "Orders"]);
@@ -137,7 +136,6 @@ fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn each_grpc_port_takes_sends_before_and_after_a_switch_over() {
     let mut trio = Trio::start(&[]);
     trio.send("first");

@@ -131,7 +131,6 @@ fn a_new_group_has_the_users_and_one_that_was_down_catches_up() {
 
 /// `-b` leaves what an interruption after the first request does.
 #[test]
-#[ignore = "long tier"]
 fn the_same_line_finishes_a_change_of_the_own_secret() {
     let cluster = Secure::start();
     let admin = &cluster.admin;
@@ -151,7 +150,6 @@ fn the_same_line_finishes_a_change_of_the_own_secret() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_retired_group_stops_and_its_store_is_refused_until_that_is_undone() {
     let cluster = Secure::start();
     let start_second = cluster.add_host();
@@ -235,7 +233,6 @@ fn a_send_waits_for_the_elections_when_all_masters_die_at_once() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_begins_with_the_host_that_is_down() {
     let mut trio = Trio::new(&[]);
     let hosts = [1, 2, 3].map(|n| format!("127.{}.13.{n}", 1 + std::process::id() % 250));
@@ -279,7 +276,6 @@ fn a_master_of_another_cluster_takes_no_route() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_cluster_of_version_7_keeps_its_groups_marks_and_queues_of_keys() {
     let folder = crate::released::unpack("7/groups.tar.gz");
     let peer = "127.0.5.7:11876";

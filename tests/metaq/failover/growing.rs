@@ -58,7 +58,6 @@ fn has_topic(folder: &Path, topic: &str) -> bool {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_single_node_serves_until_a_second_member_has_caught_up() {
     let mut trio = Trio::new(&[]);
     run_single(&mut trio);

@@ -7,6 +7,7 @@ use crate::support::trio::{NAME, Trio, overview};
 use crate::support::{Client, HttpPort, eventually_blocking, free_port};
 
 #[test]
+#[ignore = "long tier"]
 fn an_operator_sees_and_steers_the_group() {
     let mut trio = Trio::new(&["metricsExporterType=PROM"]);
     let ports = [0, 1, 2].map(|n| {
@@ -67,7 +68,6 @@ fn an_operator_sees_and_steers_the_group() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_member_can_be_forgotten_right_after_its_stop() {
     let mut trio = Trio::start(&[]);
     let group = trio.whole();
@@ -81,7 +81,6 @@ fn a_member_can_be_forgotten_right_after_its_stop() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_controller_is_not_removed_if_half_of_the_remaining_ones_are_down() {
     let mut trio = Trio::start(&[]);
     let lost = (0..3).find(|n| overview(&trio.nodes[*n].nameserver).is_some_and(|it| !it.leads)).unwrap();

@@ -16,6 +16,7 @@ fn lost_cluster() -> Trio {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_new() {
     let mut trio = lost_cluster();
     let data = trio.nodes[2].data.display().to_string();
@@ -51,7 +52,6 @@ fn a_recovered_node_serves_alone_and_refuses_a_node_from_before_until_that_is_ne
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_node_that_was_recovered_by_mistake_leaves_its_running_cluster_alone() {
     let mut trio = Trio::start(&[]);
     trio.stop(2);
@@ -94,7 +94,6 @@ fn a_retired_group_stays_retired_and_a_missing_store_is_named() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_log_that_was_cut_short_is_recovered_only_by_force() {
     let mut trio = Trio::start(&[]);
     trio.send("before");

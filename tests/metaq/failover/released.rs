@@ -6,7 +6,6 @@ use crate::released::{SETTINGS, unpack};
 use crate::support::trio::{NAME, Trio, overview};
 
 #[test]
-#[ignore = "long tier"]
 fn a_cluster_of_version_5_keeps_its_voters_members_and_messages() {
     let folder = unpack("5/failover.tar.gz");
     let mut trio = Trio::new(&[]);

@@ -29,7 +29,6 @@ fn process(trio: &Trio, n: usize) -> &Process {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_closed_group_stays_closed_through_an_election() {
     let mut trio = Trio::start(&[]);
     trio.done("topic create T -q 1");
@@ -59,7 +58,6 @@ fn vacate_takes_the_name_of_a_peer_and_warns_of_an_outage() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn another_group_takes_the_grpc_port_of_a_retired_one() {
     let mut trio = two_groups(12);
     trio.stop(2);

@@ -20,6 +20,7 @@ async fn relays_with_the_rights_of(user: &Credentials, slave: &str) {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     let mut trio = Trio::new(&["tls.server.mode=enforcing", "tls.enable=true"]);
     let folder = trio.directory.path().to_owned();
@@ -142,7 +143,6 @@ fn a_master_whose_certificate_expires_hands_over_and_health_names_it_first() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_master_whose_new_ca_only_it_trusts_hands_over() {
     let [old_ca, new_ca] = ["the CA", "the next CA"].map(authority);
     let trio = trio_under(&old_ca);

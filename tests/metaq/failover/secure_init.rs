@@ -35,6 +35,7 @@ fn start(folder: &Path, arguments: &[String], broker_port: u16) -> Process {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn the_printed_lines_start_a_secure_cluster_that_fails_over() {
     let directory = TempDir::new().unwrap();
     let folder = directory.path();

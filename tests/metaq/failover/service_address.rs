@@ -32,7 +32,6 @@ fn routed(nameserver: &str) -> BTreeMap<i64, String> {
 /// Nothing listens at the service address, so whatever works has used the members' own. The members have the lines of
 /// Apache's file for controller mode.
 #[test]
-#[ignore = "long tier"]
 fn routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     let service = free_address();
     let of_apache = ["brokerId=-1", "brokerRole=SLAVE", "allAckInSyncStateSet=true"];
@@ -137,7 +136,6 @@ async fn slaves_that_get_the_log_but_cannot_reach_the_masters_request_port_send_
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_fails_if_the_service_address_leads_to_another_cluster() {
     let mut former = Trio::new(&[]);
     let service = format!("serviceAddress={}", former.nodes[0].broker);

@@ -67,7 +67,6 @@ fn a_change_holds_at_every_member_whatever_its_flags_say() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn the_retention_of_a_restored_group_stays_when_failover_is_turned_off() {
     let mut trio = Trio::start(&[]);
     (0..3).for_each(|node| trio.stop(node));
@@ -113,7 +112,6 @@ fn a_member_that_promises_less_is_the_last_choice() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn no_member_saves_what_its_next_start_would_refuse() {
     let trio = Trio::start(&[]);
     for (setting, why) in [
@@ -167,7 +165,6 @@ fn an_empty_member_takes_the_promises_of_its_group_but_not_another_segment_size(
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_member_that_was_down_copies_delayed_messages_with_the_levels_of_its_group() {
     let mut trio = Trio::start(&[LEVELS]);
     trio.send("first");
@@ -200,7 +197,6 @@ fn a_member_that_restarts_after_its_master_keeps_that_masters_delays() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_setting_creates_its_built_in_topic_also_if_no_master_has_started_with_it() {
     let mut trio = Trio::start(&[]);
     let slave = (trio.master() + 1) % 3;

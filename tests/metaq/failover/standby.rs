@@ -59,6 +59,7 @@ impl SecondSite {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
     let mut trio = Trio::start(&[]);
     trio.send("before");
@@ -106,6 +107,7 @@ fn a_planned_move_to_a_standby_that_has_followed_an_election_loses_nothing() {
 }
 
 #[test]
+#[ignore = "long tier"]
 fn a_new_standby_that_is_killed_once_it_has_caught_up_takes_over_without_force() {
     let trio = Trio::start(&[]);
     trio.send("done");
@@ -197,7 +199,6 @@ fn a_standby_refuses_another_segment_size_another_cluster_and_one_without_failov
 }
 
 #[test]
-#[ignore = "long tier"]
 fn health_names_a_setting_in_which_a_standby_promises_less() {
     let trio = Trio::start(&["fileReservedTime=720"]);
     let site = SecondSite { settings: Vec::new(), ..SecondSite::of(&trio) };

@@ -32,7 +32,6 @@ async fn code_of_a_read(broker: &str, user: &str, secret: &str) -> i32 {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn an_unconfirmed_change_of_the_own_secret_is_repeated_with_the_new_one() {
     let trio = start_with_users();
     let master = trio.master();
@@ -51,7 +50,6 @@ fn an_unconfirmed_change_of_the_own_secret_is_repeated_with_the_new_one() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_cut_off_master_serves_only_super_users_and_a_deletion_names_a_missing_member() {
     let mut trio = start_with_users();
     let secret = trio.done("user create shop");
@@ -73,7 +71,6 @@ fn a_cut_off_master_serves_only_super_users_and_a_deletion_names_a_missing_membe
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_deletion_passes_over_a_nameserver_that_cannot_check_the_user() {
     let trio = start_with_users();
     trio.done("topic create Gone");
@@ -85,7 +82,6 @@ fn a_deletion_passes_over_a_nameserver_that_cannot_check_the_user() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_change_does_not_wait_for_a_master_that_hangs() {
     let trio = start_with_users();
     trio.done("user create shop");

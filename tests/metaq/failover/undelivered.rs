@@ -10,7 +10,6 @@ async fn warns(client: &Client, what: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-#[ignore = "long tier"]
 async fn a_new_master_knows_the_senders_and_what_was_given_up() {
     let mut trio = Trio::start(&["transactionTimeOut=0", "transactionCheckInterval=1000", "transactionCheckMax=1"]);
     trio.send("first");
@@ -40,7 +39,6 @@ async fn a_new_master_knows_the_senders_and_what_was_given_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-#[ignore = "long tier"]
 async fn a_one_way_send_that_finds_no_master_is_counted() {
     let mut trio = Trio::start(&[]);
     let master = trio.master();
@@ -52,7 +50,6 @@ async fn a_one_way_send_that_finds_no_master_is_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-#[ignore = "long tier"]
 async fn an_elected_master_knows_what_a_group_has_missed() {
     let mut trio = Trio::start(&["flushConsumerOffsetInterval=100"]);
     trio.until("cluster health", |ran| ran.code == Some(0) && ran.says("2 of 2 slaves in sync"));

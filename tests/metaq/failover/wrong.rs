@@ -54,7 +54,6 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_folder_of_another_cluster_is_refused() {
     let mut ours = Trio::new(&[]);
     let mut theirs = Trio::new(&[]);

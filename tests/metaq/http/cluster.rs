@@ -37,7 +37,6 @@ fn two_ports_of_one_host_have_their_own_cookies() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_promotion_a_forgotten_member_and_a_setting_at_a_slave_are_in_the_record() {
     let mut trio = Trio::start(&[]);
     let group = trio.whole();

@@ -47,7 +47,6 @@ fn column(rows: &Value, key: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn lists_of_compressed_bodies_stay_within_memory() {
     let up = capped(512, 1);
     let body = "a".repeat(3_000_000);

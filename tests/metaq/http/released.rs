@@ -28,7 +28,6 @@ fn released_routes_and_commands_give_their_keys() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn released_routes_of_failover_give_their_keys() {
     let trio = Trio::start(&[]);
     let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);

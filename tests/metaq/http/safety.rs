@@ -77,7 +77,6 @@ fn a_whitelisted_console_address_lets_nobody_in() {
 
 /// Without bounds, each of these requests takes hundreds of megabytes, or seconds.
 #[test]
-#[ignore = "long tier"]
 fn a_definition_is_parsed_only_for_who_may_list_and_within_bounds() {
     let folder = TempDir::new().unwrap();
     let admin = r#"initAuthenticationUser={"username":"admin","password":"first"}"#;

@@ -64,7 +64,6 @@ fn step() -> impl proptest::strategy::Strategy<Value = Step> {
 proptest::proptest! {
     /// INV-NS-1 and INV-NS-2 hold after whatever happens, and a full quiet period later only what still registers is left.
     #[test]
-    #[ignore = "long tier"]
     fn any_history_keeps_the_table_consistent(steps in proptest::collection::vec(step(), 0..40)) {
         let brokers = [
             Broker::new("a", 0, "a:1"),

@@ -115,7 +115,6 @@ async fn a_slave_passes_a_change_of_users_on_with_the_callers_address() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn every_grpc_port_of_a_failover_group_judges_by_the_clients_address() {
     let mut trio = Trio::start(&PROTECTED.trim().lines().chain(INNER.lines()).collect::<Vec<_>>());
     let secret = put(trio.directory.path(), "admin", "secret of admin");

@@ -19,7 +19,6 @@ impl Shell {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_user_prunes_more_topics_than_a_nameserver_checks_at_once() {
     let data = TempDir::new().unwrap();
     let shell = Shell(TempDir::new().unwrap());
@@ -36,7 +35,6 @@ fn a_user_prunes_more_topics_than_a_nameserver_checks_at_once() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     let data = TempDir::new().unwrap();
     let shell = Shell(TempDir::new().unwrap());

@@ -62,7 +62,6 @@ fn the_table_has_a_row_for_each_command_and_json_for_each_request() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_reset_and_a_deletion_of_offsets_are_undone() {
     let server = Server::start();
     let offsets = || server.rows("group lag billing", "{lag}");
@@ -94,7 +93,6 @@ async fn a_reset_and_a_deletion_of_offsets_are_undone() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn the_record_outlasts_its_segment_and_is_bounded() {
     let data = TempDir::new().unwrap();
     let hours = format!("deleteWhen={}", Vec::from_iter((0..24).map(|hour| format!("{hour:02}"))).join(";"));

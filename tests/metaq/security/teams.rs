@@ -74,7 +74,6 @@ fn limits(user: &str, limits: Value) -> Command {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn leaked_connections_lock_out_neither_the_administrator_nor_another_team() {
     for (limit, setting, bound) in
         [(Some("-n 400"), "sessionsMax=9999", "ulimit -n"), (None, "sessionsMax=30", "sessionsMax")]

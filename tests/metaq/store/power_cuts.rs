@@ -151,7 +151,6 @@ async fn nothing_flushed_is_ever_lost() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn nothing_flushed_is_lost_with_further_seeds() {
     for seed in SEEDS / 4..SEEDS {
         run(seed).await;

@@ -37,7 +37,6 @@ fn any_loss_of_derived_files_is_made_good() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn further_losses_of_derived_files_are_made_good() {
     lose_derived_files(20..500);
 }

@@ -5,7 +5,6 @@ use super::s3::header;
 use crate::support::{Process, eventually_blocking, put};
 
 #[test]
-#[ignore = "long tier"]
 fn the_key_comes_from_the_source_that_is_named() {
     let (mut site, s3) = with_server();
     let token = put(&site.directory, "token", "the/token\n");

@@ -24,7 +24,6 @@ fn settings() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long tier"]
 async fn a_master_whose_clock_jumps_stamps_the_right_time_and_hands_over() {
     let site = Site::with_folder();
     let peers = [(); 3].map(|()| free_address());

@@ -35,7 +35,6 @@ pub(super) fn with_server() -> (Site, S3) {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_failing_server_is_named_and_moves_no_offset() {
     let (site, s3) = with_server();
     site.aged(site.filled(&[]).await, &[]).stop();
@@ -185,7 +184,6 @@ pub(super) async fn client_of(cluster: &Embedded) -> Client {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_silent_server_gets_4_reads_for_a_connection_and_16_in_all() {
     let (site, s3) = with_server();
     let server = site.filled(&[]).await;
@@ -309,7 +307,6 @@ fn corrupt_change(site: &Site, behind: usize) -> Vec<PathBuf> {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_rebuilt_catalog_has_all_of_a_topic_that_was_created_again_and_nothing_of_the_deleted_one() {
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);
@@ -349,7 +346,6 @@ async fn a_rehearsal_stays_read_only_when_its_catalog_is_rebuilt() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_master_writes_nothing_to_another_place_than_its_catalog_describes() {
     let mut site = Site::with_folder();
     site.aged(site.filled(&[]).await, &[]).stop();
@@ -406,7 +402,6 @@ async fn a_due_message_in_a_failing_bucket_holds_up_no_local_one() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_corrupt_catalog_moves_no_offset_and_is_rebuilt_from_the_objects() {
     let site = Site::with_folder();
     site.aged(site.filled(&[]).await, &[]).stop();

@@ -137,7 +137,6 @@ async fn a_restore_outlasts_a_fault_and_goes_on_where_it_stopped() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_take_over() {
     let site = Site::with_folder();
     let old = site.filled(&[]).await;
@@ -235,7 +234,6 @@ async fn a_broker_on_an_empty_disk_names_the_earlier_store() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_catalog_begins_once_the_in_sync_set_has_the_url() {
     let site = Site::with_folder();
     let mut trio = Trio::start(&[]);
@@ -360,7 +358,6 @@ async fn entries_below_the_local_log_are_said_to_be_in_the_bucket() {
 
 /// The cache holds 16 blocks, and 32 readers take turns.
 #[tokio::test]
-#[ignore = "long tier"]
 async fn many_readers_download_less_than_three_times_what_they_read() {
     const QUEUES: usize = 8;
     const EACH: usize = 1_024;

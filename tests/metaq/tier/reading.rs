@@ -63,7 +63,6 @@ async fn every_kind_of_read_sees_the_whole_queue() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_grpc_consumer_gets_each_message_as_a_first_delivery() {
     let site = Site::with_folder();
     let port = free_port();
@@ -85,7 +84,6 @@ async fn a_grpc_consumer_gets_each_message_as_a_first_delivery() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_group_keeps_its_offsets_and_its_retries_in_queues_that_are_only_in_the_bucket() {
     let site = Site::with_folder();
     let server = site.filled(&["messageDelayLevel=1s"]).await;
@@ -139,7 +137,6 @@ async fn each_topic_expires_by_its_own_retention() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_topic_that_is_created_again_gets_nothing_of_the_deleted_one() {
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);

@@ -177,7 +177,6 @@ async fn a_read_only_master_that_takes_sends_says_that_it_makes_no_backup() {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn several_stores_need_a_choice_and_a_corrupt_object_leaves_no_store() {
     let site = Site::with_folder();
     let mut ids = Vec::new();
@@ -204,7 +203,6 @@ async fn several_stores_need_a_choice_and_a_corrupt_object_leaves_no_store() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn three_nodes_come_back_after_all_their_disks_are_lost() {
     let site = Site::with_folder();
     let mut trio = Trio::start(&[FILES[0], FILES[1], &site.bucket[0]]);
@@ -252,7 +250,6 @@ fn a_restore_takes_settings_from_the_environment_too() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn one_command_restores_all_groups_and_can_be_repeated() {
     let site = Site::with_folder();
     let data = site.path("data");

@@ -20,7 +20,6 @@ async fn warnings_of(tools: &Tools) -> Vec<String> {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_later_broker_is_told_apart_also_among_10_000_groups() {
     let cluster = Server::start_nameserver(&[]);
     let first = start_broker(&cluster, "").await;
@@ -78,7 +77,6 @@ async fn a_plain_slave_gets_users_and_a_drain_and_is_no_margin_alone() {
 
 /// `--broker` leaves what an interruption after the first request does.
 #[tokio::test]
-#[ignore = "long tier"]
 async fn health_names_a_half_made_change_and_the_same_line_finishes_it() {
     let cluster = Server::start_nameserver(&[]);
     let _brokers = [start_broker(&cluster, "").await, start_broker(&cluster, "brokerName=broker-b\n").await];

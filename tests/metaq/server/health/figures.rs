@@ -57,7 +57,7 @@ async fn audit_counts_only_send_ok_as_acknowledged() {
     let ran = cluster.run_async(&[&args[..], &[history.to_str().unwrap()]].concat()).await;
     assert!(broker.backend().log.store.statistics().messages_appended > 0, "{ran:?}");
     assert!(ran.err.lines().any(|line| line.starts_with("0 messages acknowledged, ")), "{ran:?}");
-    assert!(ran.err.contains("not SEND_OK"), "{ran:?}");
+    assert!(ran.err.contains("SLAVE_NOT_AVAILABLE"), "{ran:?}");
 }
 
 /// The only slave reports once and never again, so each send waits for `slaveTimeout`.

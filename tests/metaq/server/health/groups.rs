@@ -27,7 +27,6 @@ fn files(root: &Path) -> [Vec<u8>; 2] {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
     let broker = Broker::start(NO_TICKS).await;
     let client = broker.client().await;

@@ -59,7 +59,6 @@ fn files_in(directory: &Path, below: &str) -> usize {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_store_with_more_files_than_may_be_open_serves_all_and_starts_again() {
     let data = TempDir::new().unwrap();
     let server = start(data.path(), OPEN_FILES, &TINY_FILES);

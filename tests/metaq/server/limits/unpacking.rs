@@ -152,7 +152,6 @@ async fn run_within_memory(cluster: &Cluster, args: &str) -> (String, String) {
 }
 
 #[tokio::test]
-#[ignore = "long tier"]
 async fn commands_stay_within_memory_and_say_what_is_packed() {
     let cluster = cluster_with(24, 24).await;
     for tail in ["tail Orders --from begin", "tail Orders --from begin -g cg"] {

@@ -10,7 +10,6 @@ fn import(site: &Server, kind: &str, entries: &Value) -> String {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn an_import_shows_its_changes_and_keeps_unread_queues() {
     let site = start_site();
     let _brokers = ["a", "b"].map(|name| start_broker(&site, "C", name, 0, &[]));

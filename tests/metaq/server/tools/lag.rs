@@ -8,7 +8,6 @@ use super::{kill, start_broker, start_site};
 use crate::support::{Process, ScriptedServer};
 
 #[test]
-#[ignore = "long tier"]
 fn expired_messages_do_not_wait() {
     let site = start_site();
     let hours: Vec<_> = (0..24).map(|hour| format!("{hour:02}")).collect();

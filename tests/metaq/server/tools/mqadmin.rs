@@ -34,7 +34,6 @@ fn delete_topic_deletes_in_the_named_cluster_only() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn an_unknown_cluster_is_an_error_for_every_command() {
     let (site, _test, live) = two_clusters();
     site.done("group create g");
@@ -69,7 +68,6 @@ fn an_unknown_cluster_is_an_error_for_every_command() {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn topics_and_groups_are_changed_in_the_named_cluster_only() {
     let (site, test, _live) = two_clusters();
     site.done("mqadmin updateTopic -c Live -t T -r 1 -w 1 -o true");

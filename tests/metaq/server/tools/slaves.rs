@@ -7,7 +7,6 @@ use super::{kill, start_broker, start_site};
 use crate::support::{ScriptedServer, free_address};
 
 #[test]
-#[ignore = "long tier"]
 fn commands_that_only_read_ask_the_slave() {
     let site = start_site();
     let master = start_broker(&site, "C", "a", 0, &[]);

@@ -15,7 +15,6 @@ fn eight_messages() -> (Server, Server) {
 }
 
 #[test]
-#[ignore = "long tier"]
 fn a_time_in_the_past_never_skips_messages() {
     let (site, _broker) = eight_messages();
     for (to, says) in [
