@@ -87,7 +87,7 @@ pub fn merge(histories: &[Recorded]) -> Merged {
     // The sort is stable, so a process's events with equal timestamps keep their order.
     raw.sort_by_key(|(_, at_us, _)| *at_us);
     for (index, at_us, mut event) in raw {
-        let at = Duration::from_micros(u64::try_from(at_us - first_us).unwrap_or(0));
+        let at = Duration::from_micros(u64::try_from(at_us - merged.first_us).unwrap_or(0));
         match names.rename(&mut event) {
             Renamed::Known => {}
             Renamed::New(message, sender) => {
