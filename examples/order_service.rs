@@ -10,6 +10,9 @@
 //! cargo test --example order_service        # under seeded faults
 //! ```
 //!
+//! With several replica groups, first create both topics with `metaq topic create NAME --queues 4 --order`, so that a key
+//! keeps its queue while one group is down.
+//!
 //! It reads `NAMESRV_ADDR`, and for a secure cluster `METAQ_TLS_CA`, `METAQ_USER` and `METAQ_SECRET`.
 #![allow(clippy::disallowed_methods, reason = "an application uses tokio directly")]
 
@@ -199,6 +202,7 @@ async fn main() -> Result<(), Error> {
 mod tests {
     use std::future::pending;
 
+    use metaq::client::Action;
     use metaq::simulation::{Simulation, World};
 
     use super::*;
@@ -223,6 +227,31 @@ mod tests {
             });
         }
         world.check(move || database.check(ALL));
+        expect_one_receipt_each(world);
+    }
+
+    fn expect_one_receipt_each(world: &mut World) {
+        // A receipt that is only delivered again has the same offset.
+        let offsets: Arc<Mutex<BTreeMap<String, BTreeSet<i64>>>> = Arc::default();
+        world.service("mail", offsets.clone(), async |client, offsets| {
+            let builder =
+                client.push_consumer("example-mail").subscribe(RECEIPTS, "*").consume_from(ConsumeFrom::First);
+            let note = move |receipt: Arc<Received>| {
+                offsets.lock().unwrap().entry(receipt.message_id()).or_default().insert(receipt.offset);
+                async { Action::Done }
+            };
+            let _mail = builder.concurrently(note).await?;
+            pending().await
+        });
+        world.check(move || {
+            for order in ALL.map(name) {
+                let count = offsets.lock().unwrap().get(&format!("{order}-receipt")).map_or(0, BTreeSet::len);
+                if count != 1 {
+                    return Err(format!("{order} has {count} receipts").into());
+                }
+            }
+            Ok(())
+        });
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //!
 //! - [`client`] has producers, push and pull consumers, transactions and administration. Start at [`client::Client`].
 //! - [`Embedded`] runs a NameServer and a broker inside your process.
-//! - [`simulation`] runs your service and a cluster under seeded faults, in a test. It needs the feature `simulation`.
+//! - `simulation` runs your service and a cluster under seeded faults, in a test. It needs the feature `simulation`.
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")]

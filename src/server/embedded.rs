@@ -37,6 +37,7 @@ use crate::env::{Env, ambient, internal};
 /// # Ok(())
 /// # }
 /// ```
+#[must_use = "the servers crash when this is dropped"]
 pub struct Embedded {
     env: Env,
     data: PathBuf,

@@ -23,6 +23,8 @@ const FATES_MAX: usize = 4;
 const FATE_LINES_MAX: usize = 12;
 /// If a send has begun within this time before the deadline, the groups need not have caught up.
 const STILL_SENDING: Duration = Duration::from_secs(30);
+/// A group with lag is stuck if it has consumed nothing for this long.
+const STUCK_AFTER: Duration = Duration::from_secs(60);
 
 /// The history of each process that a service has had.
 #[derive(Default)]
@@ -95,12 +97,41 @@ impl Snapshot {
         groups.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
+    /// The groups that are stuck if they have lag at `now`: those that have not consumed lately. A group that consumes and
+    /// never commits always has lag, and is left out.
+    pub fn idle_groups(&self, now: Duration) -> Vec<String> {
+        let lately_us = EPOCH.0 * 1_000 + now.saturating_sub(STUCK_AFTER).as_micros() as i64;
+        let mut consumed_at: BTreeMap<&str, i64> = BTreeMap::new();
+        let mut committing: BTreeSet<&str> = BTreeSet::new();
+        for recorded in &self.0 {
+            for entry in &recorded.entries {
+                match entry {
+                    Entry::Event(at_us, Event::Consumed(group, ..)) => {
+                        let last = consumed_at.entry(group).or_default();
+                        *last = (*last).max(recorded.zero_us + *at_us as i64);
+                    }
+                    Entry::Event(_, Event::Committed(group, _)) => drop(committing.insert(group)),
+                    _ => {}
+                }
+            }
+        }
+        let mut groups = self.groups();
+        groups.retain(|group| {
+            consumed_at.get(&**group).is_none_or(|at| *at < lately_us && committing.contains(&**group))
+        });
+        groups
+    }
+
     pub fn with(mut self, reading: Reading) -> Case {
         let found = reading.messages.iter().map(|message| Entry::Event(0, found_event(message)));
         let read = reading.topics.iter().map(|topic| Entry::Read(0, topic.as_str().into()));
         let entries = found.chain(read).collect();
         self.0.push(Recorded { recorder: 0, name: String::new(), zero_us: reading.ended_us, entries, cut_bytes: 0 });
         let mut merged = merge(&self.0);
+        // A group owes only the topics that it has begun to read.
+        for consumer in &merged.consumers {
+            merged.topics_of.entry(Arc::clone(&consumer.group)).or_default();
+        }
         for (_, event) in merged.events() {
             if let Event::Began(group, (queue, _)) = event {
                 merged.topics_of.entry(group).or_default().insert(queue.topic);

@@ -8,7 +8,8 @@ use crate::env::Rng;
 const LENGTH_MIN: Duration = Duration::from_millis(100);
 /// Half of the faults end within this time, before any time-out.
 const SHORT_MAX: Duration = Duration::from_secs(2);
-/// The others can outlast a send's time-out, an election, and an orderly consumer's lease of 30 s.
+/// The others can outlast a send's time-out, an election, and an orderly consumer's lease of 30 s. In a long run they
+/// last up to half of it, so that a silent member can lose its queues.
 const LONG_MAX: Duration = Duration::from_secs(40);
 /// How often a fault is drawn again if its machine has another one at that time.
 const DRAWS_MAX: usize = 8;
@@ -61,7 +62,7 @@ pub(super) fn draw(dice: &Dice, count: usize, duration: Duration, nodes: usize, 
             6 => Kind::Partition { from: None },
             _ => Kind::Partition { from: Some(any(nodes)).filter(|node| *node != machine) },
         };
-        let length = dice.between(LENGTH_MIN, [SHORT_MAX, LONG_MAX][any(2)]).min(duration / 2);
+        let length = dice.between(LENGTH_MIN, [SHORT_MAX, LONG_MAX.max(duration / 2)][any(2)]).min(duration / 2);
         let from = dice.between(Duration::ZERO, duration - length);
         Fault { machine, kind, from, until: from + length }
     };

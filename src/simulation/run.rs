@@ -145,8 +145,8 @@ impl<'a> Run<'a> {
         }
         // Whatever the clients have seen before the reading has to be in it.
         let recorded = self.histories.so_far();
-        // A group without lag gets no message again. One that never commits is judged at the deadline.
-        let groups = if is_last { Vec::new() } else { recorded.groups() };
+        // A group without lag gets no message again. At the deadline, lag is allowed to a group that still consumes.
+        let groups = if is_last { recorded.idle_groups(self.machines.now()) } else { recorded.groups() };
         let reading = self.read(groups)?;
         let now = self.machines.now();
         Ok(reading.and_then(|reading| {

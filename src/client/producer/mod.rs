@@ -105,8 +105,8 @@ enum Target {
 
 impl Producer {
     /// Sends a message to the topic's queues round-robin and waits until it is stored. A failed attempt is retried on
-    /// another broker, with the same message id. A message with [an id](Message::id) first tries the queue that its id
-    /// hashes to, so that a repeat meets the broker that can de-duplicate it.
+    /// another broker, with the same message id. A message with [an id](Message::id) goes only to the queue that its
+    /// id hashes to, so that a repeat meets the broker that can de-duplicate it. After an unknown outcome, repeat it yourself.
     ///
     /// # Errors
     /// [`SendError`], which lists the attempts and says whether one of them may have stored the message. A message

@@ -84,6 +84,23 @@ fn a_failed_check_tells_the_fate_of_the_message_that_it_names_and_how_to_replay(
 }
 
 #[test]
+fn a_stuck_group_fails_although_it_filters_and_messages_keep_coming() {
+    let report = report(calm(), |world| {
+        world.service("billing", (), async |client, ()| {
+            client.admin().create_topic("Orders", 1).await?;
+            let builder = client.push_consumer("billing").subscribe("Orders", "book");
+            let _consumer = builder.concurrently(|_| pending()).await?;
+            let producer = client.producer("shop").start()?;
+            loop {
+                producer.send(Message::new("Orders", "a book").tag("book")).await?;
+                sleep(SECOND).await;
+            }
+        });
+    });
+    assert!(report.contains("billing has lag"), "{report}");
+}
+
+#[test]
 fn a_group_that_skips_a_message_fails_without_any_check() {
     let report = report(calm().settle_within(35 * SECOND), |world| {
         world.service("billing", (), async |client, ()| {
