@@ -271,8 +271,8 @@ fn fate(service: &str, event: &Event) -> Option<String> {
     Some(match event {
         // A message whose send was not recorded has the reader's history, which has no name.
         Event::Sending(_) if !service.is_empty() => format!("{service} begins to send it"),
-        Event::Acknowledged(_, (queue, offset)) => format!("acknowledged at offset {offset} of {queue}"),
-        Event::Scheduled(_, delay) => format!("acknowledged, to be delivered in {delay:?}"),
+        Event::Acknowledged(_, (queue, offset)) => format!("stored at offset {offset} of {queue}"),
+        Event::Scheduled(_, delay) => format!("stored, to be delivered in {delay:?}"),
         Event::Refused(_) => "its send fails".to_owned(),
         Event::Consumed(group, ..) => format!("consumed by {service} in the group {group}"),
         Event::HandedBack(group, _) => format!("sent back for a retry by {service} in the group {group}"),

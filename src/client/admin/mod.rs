@@ -169,3 +169,21 @@ impl Admin {
         self.change(address, command).await.map(drop)
     }
 }
+
+// A service spawns its work, so the calls that change something have to be `Send`. No test of their effects would notice.
+const _: fn(Admin, super::TopicConfig, super::SubscriptionGroupConfig, MessageQueue) = |admin, topic, group, queue| {
+    fn is_send(_: impl Send) {}
+    is_send(async move {
+        let _ = admin.create_topic("", 1).await;
+        let _ = admin.put_topic(&topic).await;
+        let _ = admin.delete_topic("").await;
+        let _ = admin.fix_queues("", &Default::default()).await;
+        let _ = admin.unfix_queues("").await;
+        let _ = admin.put_group(&group).await;
+        let _ = admin.delete_group("", true).await;
+        let _ = admin.commit("", &queue, 0).await;
+        let _ = admin.reset("", "", ResetTo::Begin).await;
+        let _ = admin.reset_queue("", &queue, 0).await;
+        let _ = admin.clone_offsets("", "", None).await;
+    });
+};

@@ -33,7 +33,7 @@ pub(crate) const IN_FLIGHT: usize = 16;
 pub(crate) struct Wanted<'a> {
     /// If set, reports include statistics. For a broker without metaq's report requests, it selects the topics to
     /// query.
-    pub figures: Option<&'a dyn Fn(&str) -> bool>,
+    pub figures: Option<&'a (dyn Fn(&str) -> bool + Sync)>,
     pub waiting: bool,
 }
 

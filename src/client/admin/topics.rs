@@ -47,6 +47,9 @@ impl Admin {
     /// [`Error::TopicExists`] if the topic has another number of queues. [`Error::Refused`] for an illegal name or a
     /// system topic. [`Error::NoBroker`] if the topic is missing, and a replica group is down.
     pub async fn create_topic(&self, topic: &str, queues: i32) -> Result<(), Error> {
+        if queues < 1 {
+            return Err(Error::Invalid(format!("topic `{topic}` needs at least one queue")));
+        }
         let desired = TopicConfig::new(topic, queues, permission::READ | permission::WRITE);
         let routed = match self.route(topic).await {
             Err(Error::NoRoute { .. }) => Vec::new(),

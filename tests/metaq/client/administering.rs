@@ -118,6 +118,7 @@ async fn no_call_strands_the_messages_of_a_topic() {
 
     assert_eq!(admin.create_topic("Orders", 2).await, Err(Error::TopicExists { topic: "Orders".into(), queues: 4 }));
     admin.create_topic("Orders", 4).await.unwrap();
+    assert!(matches!(admin.create_topic("Empty", 0).await, Err(Error::Invalid(_))));
     let unread = TopicConfig { write_queue_nums: 8, ..TopicConfig::new("Orders", 4, 6) };
     for config in [TopicConfig::new("Orders", 2, 6), unread] {
         assert!(matches!(admin.put_topic(&config).await, Err(Error::Invalid(_))), "{config:?}");

@@ -73,7 +73,7 @@ fn a_failed_check_tells_the_fate_of_the_message_that_it_names_and_how_to_replay(
         "seed 7 fails",
         "order-17 has no bill",
         "shop begins to send it",
-        "acknowledged at offset 0 of broker-a/Orders/0",
+        "stored at offset 0 of broker-a/Orders/0",
         "consumed by billing in the group of-Orders",
         "METAQ_SEEDS=7 cargo test",
         "a_failed_check_tells_the_fate",
