@@ -11,7 +11,7 @@ use crate::proto::body::group_history::{GroupStart, Readers, TopicDeletion};
 ///
 /// A start whose offsets a crash has taken looks the same, and has to hold. So call this only at the first opening of a
 /// store of an earlier format, after a clean stop, and not with a copy of another broker's offsets. A start that is left
-/// leads its group back, and skips nothing.
+/// shows as lag until its group pulls, and skips nothing.
 pub(crate) fn drop_outdated_starts(groups: &mut GroupTable, offsets: &OffsetTable) {
     let mut outdated = Vec::new();
     for (group, topic, start) in groups.starts() {

@@ -558,6 +558,13 @@ fn put_start_of_version_9(root: &std::path::Path, group: &str) {
     std::fs::remove_file(root.join("format-11")).unwrap();
 }
 
+/// The position that a heartbeat has given the group `cg`, before any pull.
+async fn position(broker: &Broker) -> i64 {
+    let table = || broker.backend().tables.offsets().snapshot(metaq::env::Millis(0)).offset_table;
+    crate::support::eventually(async || table().contains_key("Orders@cg")).await;
+    table()["Orders@cg"][&0]
+}
+
 #[tokio::test]
 async fn a_group_of_version_9_that_never_committed_goes_on_where_it_pulls() {
     let broker = Broker::start(OLD_LOG).await;
@@ -568,7 +575,8 @@ async fn a_group_of_version_9_that_never_committed_goes_on_where_it_pulls() {
     let broker = broker.restarted_after(async |_, root| put_start_of_version_9(root, "cg")).await;
     let client = broker.client().await;
     client.join_as(pull("cg"), 1).await;
-    assert_eq!(served_at(&client, "cg", 5).await, 5, "the old start would lead it back to 0");
+    assert_eq!(position(&broker).await, 5, "the old start would give it a lag of all that it has read");
+    assert_eq!(served_at(&client, "cg", 5).await, 5);
 }
 
 #[tokio::test]
@@ -585,7 +593,7 @@ async fn an_old_start_holds_if_the_offsets_are_only_a_copy() {
     let broker = broker.await;
     let client = broker.client().await;
     client.join_as(pull("cg"), 1).await;
-    assert_eq!(served_at(&client, "cg", 5).await, 0);
+    assert_eq!(position(&broker).await, 0);
 }
 
 #[test]
