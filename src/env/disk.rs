@@ -206,6 +206,7 @@ pub trait File: Send + Sync + 'static {
     fn len(&self) -> io::Result<u64>;
 
     /// Whether the file's length is 0.
+    #[cfg(feature = "internals")]
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
@@ -276,6 +277,7 @@ pub trait Mapping: Send + Sync + 'static {
     fn len(&self) -> usize;
 
     /// Whether the mapping's length is 0.
+    #[cfg(feature = "internals")]
     fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -286,6 +288,7 @@ pub trait Mapping: Send + Sync + 'static {
     }
 
     /// Fills `into` with the bytes from position `at`.
+    #[cfg(feature = "internals")]
     fn read(&self, at: usize, into: &mut [u8]);
 
     /// Copies `len` bytes to the end of `out`.
@@ -302,11 +305,6 @@ pub trait Mapping: Send + Sync + 'static {
     fn try_prefault(&self, at: usize, len: usize) -> bool {
         self.prefault(at, len);
         true
-    }
-
-    /// Whether another thread brings this range into the page cache. metaq has no such thread, and does not call this.
-    fn prepare(&self, _at: usize, _len: usize) -> bool {
-        false
     }
 
     /// Starts writeback of a range that will not change again, so that the next fsync has less to do. It promises no

@@ -204,8 +204,10 @@ pub enum Canary {
     /// The timer wakes up seconds late.
     TimerOversleeps,
     /// Some runs fail although nothing is wrong.
+    #[cfg_attr(not(feature = "internals"), expect(dead_code, reason = "the simulator plants it in itself"))]
     FailOnPurpose,
     /// Random numbers come from the machine that runs the simulation: no run can be repeated.
+    #[cfg_attr(not(feature = "internals"), expect(dead_code, reason = "the simulator plants it in itself"))]
     RealEntropy,
     /// The client library commits the offsets of messages that are pulled but not consumed yet.
     ClientCommitsPulled,

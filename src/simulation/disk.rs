@@ -186,6 +186,7 @@ impl Mapping for Mapped {
         self.len
     }
 
+    #[cfg(feature = "internals")]
     fn read(&self, at: usize, into: &mut [u8]) {
         self.file.inode.lock().cache.read(at as u64, into);
     }

@@ -47,6 +47,7 @@ impl Mapping for SharedMapping {
         super::residency::cached_len(&self.raw, at, len)
     }
 
+    #[cfg(feature = "internals")]
     fn read(&self, at: usize, into: &mut [u8]) {
         let from = self.range(at, into.len());
         // SAFETY: the source range is mapped (checked above) and lives as long as `self`; `into` is ours alone, so the
@@ -57,8 +58,8 @@ impl Mapping for SharedMapping {
     fn append_to(&self, at: usize, len: usize, out: &mut Vec<u8>) {
         let from = self.range(at, len);
         out.reserve(len);
-        // SAFETY: as in `read`; the destination is the reserved, unused capacity of `out`, which the copy fills before
-        // the length says so.
+        // SAFETY: the source range is mapped, and no other thread writes there. The destination is the reserved,
+        // unused capacity of `out`, which the copy fills before the length says so.
         unsafe {
             std::ptr::copy_nonoverlapping(from, out.as_mut_ptr().add(out.len()), len);
             out.set_len(out.len() + len);

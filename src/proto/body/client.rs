@@ -51,6 +51,7 @@ pub struct ConsumeMessageDirectlyResult {
 /// A message listener's result for one message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+#[allow(clippy::enum_variant_names, reason = "these are the names on the wire")]
 pub enum ConsumeResult {
     /// The message was consumed.
     #[default]

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::record::{
-    BODY_CRC_AT, BORN_HOST_AT, BORN_TIMESTAMP_AT, FLAG_AT, HOST_V4_SIZE, MAGIC_AT, PHYSICAL_OFFSET_AT, QUEUE_ID_AT,
+    BODY_CRC_AT, BORN_HOST_AT, BORN_TIMESTAMP_AT, FLAG_AT, HOST_V4_SIZE, PHYSICAL_OFFSET_AT, QUEUE_ID_AT,
     QUEUE_OFFSET_AT, RecordError, SYS_FLAG_AT, body_crc, host_sizes, store_timestamp_at,
 };
 use super::seal;
@@ -32,8 +32,9 @@ impl<'a> RecordView<'a> {
     }
 
     /// [`super::record::MAGIC_V1`] or [`super::record::MAGIC_V2`].
+    #[cfg(feature = "internals")]
     pub fn magic(&self) -> u32 {
-        i32_at(self.bytes, MAGIC_AT) as u32
+        i32_at(self.bytes, super::record::MAGIC_AT) as u32
     }
 
     /// The stored CRC of the body.

@@ -136,7 +136,7 @@ async fn groups_and_offsets_have_the_guards_of_their_commands() {
     admin.put_group(&SubscriptionGroupConfig { attributes, ..SubscriptionGroupConfig::new("lite") }).await.unwrap();
     let refusals = [
         admin.put_group(&SubscriptionGroupConfig::new("CID_RMQ_SYS_TRANS")).await,
-        admin.put_group(&SubscriptionGroupConfig::new(&"g".repeat(121))).await,
+        admin.put_group(&SubscriptionGroupConfig::new("g".repeat(121))).await,
         admin.delete_group("CID_RMQ_SYS_TRANS", true).await,
         admin.reset("cg", "Orders", ResetTo::Time(std::time::SystemTime::now() + LIMIT)).await.map(drop),
         admin.clone_offsets("lite", "copy", Some("Orders")).await,

@@ -140,7 +140,7 @@ async fn keys_are_read_in_each_form_or_refused_by_name() {
         ("authorizationEnabled=true".to_owned(), "needs authenticationEnabled"),
         ("authenticationEnabled=true\nauthenticationProvider=com.example.Ldap".to_owned(), "no plugins"),
     ] {
-        let error = Embedded::start(TempDir::new().unwrap().path(), &settings).await.err().expect(why);
+        let error = Embedded::start(TempDir::new().unwrap().path(), &settings).await.expect_err(why);
         assert!(format!("{error:#}").contains(why), "{error:#}");
     }
 }
