@@ -29,7 +29,7 @@ use crate::net::Quality;
 use crate::security::Security;
 use crate::settings::usual_settings;
 use crate::thresholds::Thresholds;
-use crate::triggers::Trigger;
+use crate::triggers::{Moment, Trigger};
 
 /// The setting for how many hours a broker keeps its record of administrative changes.
 pub(crate) const RECORD_HOURS: &str = "changesReservedTime";
@@ -149,6 +149,13 @@ pub struct Timed {
     pub after: Option<Trigger>,
     #[serde(flatten)]
     pub fault: Fault,
+}
+
+impl Timed {
+    /// Whether the fault waits for a named step of its scenario.
+    pub(crate) fn waits_for_step(&self) -> bool {
+        self.after.as_ref().is_some_and(|after| matches!(after.event, Moment::Step(_)))
+    }
 }
 
 /// A simulated client machine and its work.

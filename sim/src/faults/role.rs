@@ -5,7 +5,8 @@
 use serde_json::Value;
 
 use super::{Fault, Roles};
-use crate::world::{NodeId, World};
+use crate::checkers::Violation;
+use crate::world::{NodeId, Verdict, World};
 
 /// The broker that won its replica group's last election of a master, even if it has died since.
 pub const MASTER: &str = "@master";
@@ -47,8 +48,20 @@ pub(super) fn validate(fault: &Fault, brokers: usize) -> anyhow::Result<()> {
     unknown.map_or(Ok(()), |role| Err(anyhow::anyhow!("there is no role {role:?}; the roles are {}", ALL.join(", "))))
 }
 
+/// Fails if a fault names a machine that is neither `planned` nor in the world. Such a fault does nothing, so its run would
+/// pass without having tested anything.
+pub(crate) fn names_machines(fault: &Fault, world: &World, planned: &[String]) -> Verdict {
+    let exists = |name: &str| planned.iter().any(|it| it == name) || world.find(name).is_some();
+    let Some(name) = unknown_machine(fault, exists) else { return Ok(()) };
+    let machines = Vec::from_iter(world.nodes_by_name().into_keys()).join(", ");
+    Err(Violation::new(
+        "faults name machines of the run",
+        format!("there is no machine {name:?}; the run has {machines}"),
+    ))
+}
+
 /// The first name in a fault that is neither a role nor a machine for which `exists` holds.
-pub(crate) fn unknown_machine(fault: &Fault, exists: impl Fn(&str) -> bool) -> Option<String> {
+fn unknown_machine(fault: &Fault, exists: impl Fn(&str) -> bool) -> Option<String> {
     const FIELDS: [&str; 7] = ["machine", "other", "from", "to", "a", "b", "part"];
     let mut unknown = None;
     fault.with_values(&mut |field, value| {

@@ -36,9 +36,9 @@ pub use tables::Tables;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::checkers::{Violation, follow};
+use crate::checkers::follow;
 use crate::exemptions::{harmed_until, log_harmed_until, may_be_corrupt, may_share_log};
-use crate::faults::role::unknown_machine;
+use crate::faults::role::names_machines;
 use crate::history::{Event, Queue, Timed};
 use crate::plan::{Plan, Work, broker_name};
 use crate::trace::What;
@@ -70,17 +70,11 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     whole.try_for_each(|node| stores::is_sound(world, plan, node))
 }
 
-/// A fault on a misspelt machine does nothing, so its run would pass without having tested anything.
+/// Faults that wait for a scenario's step may have its own names for machines, so its script checks those.
 fn faults_named_machines(world: &World, plan: &Plan) -> Verdict {
     let planned = plan.roster().all();
-    let exists = |name: &str| planned.iter().any(|it| it == name) || world.find(name).is_some();
-    let mut faults = plan.faults.iter().map(|timed| &timed.fault).chain(&plan.lasting);
-    let Some(name) = faults.find_map(|fault| unknown_machine(fault, exists)) else { return Ok(()) };
-    let machines = Vec::from_iter(world.nodes_by_name().into_keys()).join(", ");
-    Err(Violation::new(
-        "faults name machines of the run",
-        format!("there is no machine {name:?}; the run has {machines}"),
-    ))
+    let unscripted = plan.faults.iter().filter(|timed| !timed.waits_for_step()).map(|timed| &timed.fault);
+    unscripted.chain(&plan.lasting).try_for_each(|fault| names_machines(fault, world, &planned))
 }
 
 /// Checks the responses to clients, and the times of delayed deliveries, against what the brokers wrote and fsynced.

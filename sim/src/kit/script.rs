@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::draft::Draft;
+use crate::faults::role::names_machines;
 use crate::faults::{Fault, NetFault, ProcessFault, WireFault};
 use crate::plan::{Plan, Timed};
 use crate::random::Stream;
@@ -32,8 +33,7 @@ pub(crate) struct Script {
 impl Script {
     /// Takes the plan's faults that wait for a step of the scenario, and schedules all others.
     pub(crate) fn begin(world: &World, plan: &Plan) -> Script {
-        let waits = |timed: &Timed| timed.after.as_ref().is_some_and(|after| matches!(after.event, Moment::Step(_)));
-        let (own, faults): (Vec<Timed>, _) = plan.faults.iter().cloned().partition(waits);
+        let (own, faults): (Vec<Timed>, _) = plan.faults.iter().cloned().partition(Timed::waits_for_step);
         begin_faults(world, &Plan { faults, ..plan.clone() });
         let mut faults: Vec<_> = own.into_iter().filter_map(|timed| Some((timed.after?, timed.fault))).collect();
         faults.sort_by_key(|(trigger, _)| trigger.delay_us);
@@ -60,6 +60,9 @@ impl Script {
                 text.replace(&format!("{role:?}"), &format!("{:?}", world.name(*node)))
             };
             let fault: Fault = serde_json::from_str(&roles.iter().fold(text, cast)).expect("only names have changed");
+            if let Err(violation) = names_machines(&fault, world, &[]) {
+                world.violated_too(violation);
+            }
             fault.apply(world);
             has_struck = true;
             if fault.lasts() < Duration::from_micros(HELD_US) {
