@@ -474,25 +474,41 @@ fn enclosed(text: &str, mark: char) -> impl Iterator<Item = &str> {
     text.split(mark).skip(1).step_by(2)
 }
 
+/// The invariants that have neither a checker nor a test of their own.
+const ONLY_ASSERTED: [&str; 1] = ["INV-HA-4"];
+
+/// The text of all sources below these folders.
+fn text_of(folders: &[&str]) -> String {
+    folders.iter().flat_map(|folder| read_sources(folder)).map(|source| source.text).collect()
+}
+
+/// Whether `text` has this id, and not only a longer one that begins with it.
+fn cites(text: &str, id: &str) -> bool {
+    text.split(id).skip(1).any(|following| !following.starts_with(|c: char| c.is_ascii_digit()))
+}
+
 #[test]
-fn the_table_of_invariants_names_their_assertions_and_checkers() {
-    let promises = include_str!("../docs/internals/promises.md");
+fn each_invariant_is_asserted_where_the_table_says_and_has_a_checker() {
+    let tests = text_of(&["src", "tests/metaq"]);
+    let checkers = text_of(&["sim/src", "sim/scenarios", "src/audit"]);
     let mut unlisted = asserted_invariants();
     for row in include_str!("../docs/internals/invariants.md").lines().filter(|line| line.starts_with("| INV-")) {
         let cells: Vec<_> = row.split('|').map(str::trim).collect();
-        let ["", ids, _, checks, ""] = cells[..] else { panic!("this row needs three columns: {row}") };
-        assert!(checks.contains(['`', '*']), "{ids} names no file, checker or test");
+        let (ids, places) = (cells[1], cells[3]);
         // A row can have several ids, as in `INV-NS-1, 2`.
         let (family, numbers) = ids.rsplit_once('-').unwrap();
-        for file in enclosed(checks, '`').filter(|name| name.ends_with(".rs")) {
-            let before = unlisted.len();
-            for number in numbers.split(", ") {
-                unlisted.remove(&(format!("{family}-{number}"), file.to_owned()));
+        let each_id: Vec<_> = numbers.split(", ").map(|number| format!("{family}-{number}")).collect();
+        let has_checker = each_id.iter().all(|id| cites(&checkers, id));
+        let has_test = enclosed(places, '`').any(|place| !place.ends_with(".rs"));
+        assert!(has_checker || has_test || ONLY_ASSERTED.contains(&ids), "{ids} has no test, and no checker cites it");
+        for place in enclosed(places, '`') {
+            if place.ends_with(".rs") {
+                let before = unlisted.len();
+                unlisted.retain(|(id, file)| file != place || !each_id.contains(id));
+                assert!(unlisted.len() < before, "src/{place} does not assert {ids}");
+            } else {
+                assert!(tests.contains(&format!("fn {place}(")), "{ids}: there is no test `{place}`");
             }
-            assert!(unlisted.len() < before, "src/{file} does not assert {ids}");
-        }
-        for checker in enclosed(checks, '*') {
-            assert!(promises.contains(&format!("*{checker}*")), "{ids}: promises.md has no checker *{checker}*");
         }
     }
     assert!(unlisted.is_empty(), "invariants.md lacks these assertions: {unlisted:?}");

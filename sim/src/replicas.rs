@@ -35,6 +35,7 @@ const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// Names the first slave whose log still differs.
+/// INV-HA-1, INV-HA-5.
 pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(), Violation> {
     let world = &cluster.world;
     let deadline = world.now() + limit;

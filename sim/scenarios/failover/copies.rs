@@ -19,6 +19,7 @@ use crate::workload::generated::HEALTH_IS_TRUE;
 use crate::world::{NodeId, Verdict, World};
 
 pub const RENEWED: &str = "a voter that has lost entries draws a new id";
+/// INV-FO-15.
 pub const KEPT_OUT: &str = "a twin exits, and changes nothing";
 
 pub const SNAPSHOT: Scenario = Scenario {

@@ -25,7 +25,9 @@ use crate::world::{NodeId, Verdict, World};
 pub(crate) const DENSE: &str = "a lite topic has dense offsets, the same on every replica";
 pub(crate) const IN_ORDER: &str = "a lite group gets each message in order, and none after its ack";
 pub(crate) const SUBSCRIBED: &str = "a lite consumer gets only the names that it has subscribed to";
+/// INV-LITE-4.
 pub(crate) const LIVES: &str = "a lite topic ends after its idle time, and not before";
+/// INV-LITE-5.
 pub(crate) const APART: &str = "a blocked lite topic delays no other";
 
 pub const LITE: Scenario = Scenario {

@@ -26,6 +26,7 @@ use crate::well_known::BROKER_PORT;
 use crate::world::{NodeId, Verdict, World};
 
 /// Only `failover_owed` checks it.
+/// INV-POP-12.
 pub(crate) const ARRIVES: &str = "what a group is owed counts as lag, and is consumed or becomes a dead letter";
 /// Only `failover_silent_group` checks it.
 pub(crate) const AVOIDED: &str = "gRPC sends avoid a master while it is silent";

@@ -25,7 +25,9 @@ use crate::stage::Stage;
 use crate::workload::generated::RECORDED;
 use crate::world::{NodeId, Verdict, World};
 
+/// INV-TEAM-2.
 pub(crate) const WITHIN_LIMITS: &str = "a user gets no more than its limits";
+/// INV-TEAM-1.
 pub(crate) const UNHARMED: &str = "one user's excess leaves the others alone";
 const RECONNECTS: &str = "the clients of a lost host can reconnect within their limit";
 

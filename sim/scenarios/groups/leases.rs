@@ -31,6 +31,7 @@ pub const LEASES: Scenario = Scenario {
 
 /// It tolerates 2 ms. After a restart, a lock that ended within the last scan and save may last 31 s more.
 const EXACT: &str = "a lock is refused exactly while another lease runs";
+/// INV-ORD-2.
 const FENCED: &str = "only the holder of a lock commits";
 const GROUPS: [&str; 2] = ["billing", "shipping"];
 const QUEUES: [u32; 2] = [0, 1];

@@ -42,6 +42,7 @@ pub const MODEL: Scenario = Scenario {
 };
 
 /// The time between a broker's timeout and the next scan is exempt.
+/// INV-NS-1, INV-NS-2.
 const NAME: &str = "a NameServer answers as its reference model";
 /// Settings that an operator also changes by request.
 const SWITCHES: [&str; 6] = [

@@ -58,6 +58,7 @@ const STEPS: u64 = 36;
 const BEGINS: &str = "a change begins";
 const DONE: &str = "a change is acknowledged";
 const TOPICS: [&str; 3] = ["parcels", "bills", "letters"];
+/// INV-CFG-3.
 const KEPT: &str = "topics are kept";
 /// Longer than a registration and a fault's delay take on a LAN.
 const MOMENT: Duration = Duration::from_millis(50);

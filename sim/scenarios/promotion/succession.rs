@@ -149,6 +149,7 @@ async fn repeated(world: World, plan: Arc<Plan>) -> Verdict {
     end_without_loss(&cluster, &plan).await
 }
 
+/// INV-HA-3.
 async fn surplus(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let mut random = world.random("succession");

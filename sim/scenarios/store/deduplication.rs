@@ -27,6 +27,7 @@ pub const WINDOW: Scenario = Scenario {
 };
 
 /// The 50 ms around the window's end are exempt.
+/// INV-DUP-1.
 const EXACT: &str = "a key is known for its window and no longer";
 /// A response takes less than this.
 const MARGIN_MS: i64 = 50;

@@ -25,10 +25,13 @@ use crate::stage::{Stage, begin_faults};
 use crate::trace::What;
 use crate::world::{Verdict, World};
 
-/// INV-MOVE-1 to 4.
+/// INV-MOVE-1.
 pub(crate) const WRITABLE: &str = "a topic that moves keeps a writable queue";
+/// INV-MOVE-2.
 pub(crate) const UNSKIPPED: &str = "no group skips a message of either broker";
+/// INV-MOVE-3.
 pub(crate) const EMPTY: &str = "a broker that may be switched off owes nothing";
+/// INV-MOVE-4.
 pub(crate) const IN_ORDER: &str = "a paused topic keeps the order of each key";
 const ENDS: &str = "a replacement ends";
 

@@ -25,6 +25,7 @@ pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violati
 ///
 /// The group must start at the beginning of each queue and send nothing back for a retry, because the committed offset
 /// moves past a message that waits in the retry queue.
+/// INV-CLI-1.
 pub fn commits_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let mut open: BTreeSet<(&Place, Message)> =
         acknowledged(history).map(|(message, place)| (place, message)).collect();

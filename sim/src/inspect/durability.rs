@@ -13,6 +13,7 @@ use crate::ledger::Record;
 use crate::world::Verdict;
 
 /// The checker of the SYNC_FLUSH guarantee. With slaves, a durable copy at any member is enough.
+/// INV-LOG-1.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
 /// The checker that a topic's configuration is saved before its first message is acknowledged. Otherwise a crash could
 /// lose the topic, and leave the message unreadable. The checker knows only the first save of each topic name on any

@@ -7,6 +7,7 @@ use crate::history::{Event, Message};
 use crate::world::Verdict;
 
 /// The name of the checker [`only_oldest_expire`]. Only the scenario `disk_too_small` applies it.
+/// INV-LOG-2.
 pub const OLDEST_GO: &str = "only the oldest messages expire";
 
 /// Checks the history of one broker: an acknowledged message may be gone only if all messages that were acknowledged

@@ -3,6 +3,7 @@
 use crate::checkers::Violation;
 
 /// The name of the lookup checker. Disks that a fault has corrupted are exempt.
+/// INV-IDX-1.
 pub const LOOKED_UP: &str = "what is stored can be looked up";
 
 /// A message as a broker has returned it.

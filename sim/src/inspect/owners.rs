@@ -26,7 +26,7 @@ impl Ownership {
     /// member's process is dead or paused, so that its call only seems to be in progress.
     ///
     /// # Errors
-    /// If a call of another member runs, or a message before this one is not consumed.
+    /// If a call of another member runs, or a message before this one is not consumed (INV-CLI-2).
     pub fn begin(&mut self, member: NodeId, place: &Place, is_away: impl Fn(NodeId) -> bool) -> Result<u64, Violation> {
         let (queue, offset) = place;
         let owned = self.queues.entry(queue.clone()).or_default();

@@ -8,6 +8,7 @@ pub const UNTOUCHED: &str = "a store of another history is refused and keeps wha
 /// The checker that a broker keeps extending the invisible time (the lease) of a popped message for a gRPC consumer
 /// that requests automatic renewal. The scenario `pop_renewal` checks that with a tolerance of 200 ms, and
 /// `failover_leases` with about 1 s.
+/// INV-POP-11.
 pub(crate) const RENEWED: &str = "a renewed lease lasts as long as its consumer has the message";
 
 /// The checker that retention deletes no message that a group has yet to get (INV-RET-3).

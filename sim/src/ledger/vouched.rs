@@ -26,6 +26,7 @@ use crate::world::Verdict;
 /// Exempt are the consume queue entries of a segment that a fault has removed, and the delivery of a delayed message
 /// whose original record is ambiguous. The removal of a segment is not checked at slaves. When a segment is deleted
 /// because the disk is too full, the later copies of its delayed messages need not be durable.
+/// INV-CFG-1.
 pub(crate) const VOUCHED: &str = "what a file vouches for is durable";
 /// The checker that the log is fsynced at once under SYNC_FLUSH, and within `flushIntervalCommitLog` under ASYNC_FLUSH.
 /// Exempt: time spent waiting for the disk, pauses, and a process that met a disk error or had its settings changed.

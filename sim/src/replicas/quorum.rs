@@ -20,6 +20,7 @@ use crate::world::{NodeId, World};
 /// The name of the replica checker. Messages are exempt if they were sent before a promotion, a change of the quorum,
 /// or a lost or swapped disk. Under ASYNC_FLUSH, so are those before a power cut or a failed fsync. A disk that has
 /// ignored fsyncs or has corrupt data is taken to hold a copy.
+/// INV-HA-2.
 pub(crate) const ON_QUORUM: &str = "what a SYNC_MASTER confirms is on enough replicas";
 
 /// Checks that the messages that a cluster acknowledges or delivers are on `inSyncReplicas` machines.

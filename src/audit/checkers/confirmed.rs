@@ -10,6 +10,7 @@ use crate::audit::history::{Event, Place};
 /// The simulator tolerates some lost messages. Under ASYNC_FLUSH, it tolerates those that were not on the device at a
 /// power cut or a failed fsync. With automatic failover, it tolerates those lost in an election that an operator
 /// forced, and those that injected faults removed from every member of the in-sync set.
+/// INV-CQ-2.
 const NAME: &str = "nothing is read above the confirmed position";
 
 /// Checks that every consumed message is still at the same offset at the end of the run. If one is not, a consumer read

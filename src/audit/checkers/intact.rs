@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Violation;
 use crate::audit::history::Event;
 
+/// INV-HA-5.
 const NAME: &str = "consumers get whole messages";
 
 /// Checks that no consumer received a corrupt message, and that every message consumed or found in a queue was sent.

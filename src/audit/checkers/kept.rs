@@ -11,6 +11,7 @@ use crate::audit::history::{Event, Place};
 /// device at a power cut or a failed fsync. It also tolerates losses after two disks of a SYNC_MASTER's replica group
 /// are lost. With automatic failover, it tolerates those lost in an election that an operator forced, and those that
 /// injected faults removed from every member of the in-sync set.
+/// INV-LOG-3.
 const NAME: &str = "acknowledged messages are kept";
 
 /// Checks that every acknowledged message is stored at the acknowledged offset, and that no refused message is stored.

@@ -7,6 +7,7 @@ use crate::audit::history::{Event, Place, Queue};
 
 /// The name under which violations are reported. Under ASYNC_FLUSH, the simulator exempts the records that were not on
 /// the device at a power cut or a failed fsync.
+/// INV-CQ-1.
 const NAME: &str = "offsets are dense and unique";
 
 /// Checks that each queue has consecutive offsets at the end of the run, and that clients never saw two different

@@ -30,9 +30,13 @@ use crate::security::Security;
 use crate::standby::{self, CATCHES_UP, ROUND_TRIPS_MS, STANDBY};
 use crate::world::{NodeId, Verdict, World};
 
+/// INV-SB-2.
 const PREFIX: &str = "the log after a take-over is a prefix of the confirmed one";
+/// INV-SB-2.
 pub(crate) const OWED: &str = "after a take-over, a group gets all that it is owed";
+/// INV-SB-4.
 pub(crate) const KEPT: &str = "a standby keeps its copy until the new one is whole";
+/// INV-SB-5.
 pub(crate) const HARMLESS: &str = "a site that returns changes neither the new cluster nor its bucket";
 const FORGOTTEN: &str = "only a stopped standby is forgotten";
 const WORKS: &str = "both sites work";

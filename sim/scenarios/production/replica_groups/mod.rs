@@ -31,11 +31,15 @@ use crate::workload::generated::model::{DEFAULT_RETRIES, Edit, Model, Reading, S
 use crate::workload::generated::read_back::read_back;
 use crate::world::{NodeId, Verdict, World};
 
-/// INV-CL-1 to 5.
+/// INV-CL-1.
 pub(crate) const REACHES_ALL: &str = "a change that was reported as done is in force at every replica group";
+/// INV-CL-2.
 pub(crate) const REVOKED: &str = "a revoked secret opens nothing at a replica group that was down";
+/// INV-CL-3.
 pub(crate) const IN_ORDER: &str = "a key keeps its order, and changes its queue only in a pause";
+/// INV-CL-4.
 pub(crate) const UNSKIPPED: &str = "a group skips nothing in a queue that came later";
+/// INV-CL-5.
 pub(crate) const SETTLES: &str = "masters spread over the hosts, and then stop moving";
 const WORKS: &str = "a healthy cluster carries out a command";
 

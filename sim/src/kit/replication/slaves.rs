@@ -39,6 +39,7 @@ pub(crate) const PROMOTED: &str = "a slave was promoted";
 
 /// The checker that no committed offset decreases at a slave. It starts afresh when the slave restarts or follows a
 /// newly promoted master.
+/// INV-OFF-2.
 const NEVER_BACK: &str = "no offset goes back at a slave";
 /// The checker that slaves copy their master's topics, groups and offsets within 60 s.
 const SAME: &str = "slaves have their master's tables";
