@@ -1,4 +1,4 @@
-;; A filter module (docs/filter-modules.md): `wasm:contains TEXT` wants the messages whose properties or body hold TEXT.
+;; A filter module (docs/filtering.md): `wasm:contains TEXT` wants the messages whose properties or body hold TEXT.
 (module
   (memory (export "memory") 1)
 

@@ -1,4 +1,4 @@
-//! Filter modules: an operator's WebAssembly that chooses messages at the broker (docs/filter-modules.md).
+//! Filter modules: an operator's WebAssembly that chooses messages at the broker (docs/filtering.md).
 //!
 //! A module imports nothing, so it sees no clock, file or socket, and its work is limited by fuel instead of time. So
 //! the same message gets the same result everywhere, also in a simulation.

@@ -161,7 +161,7 @@ impl Producer {
     }
 
     /// Sends messages of one topic to one queue in one request. The broker stores all of them at consecutive offsets,
-    /// or none. Only a broker that crashes before it responds may keep just the first ones.
+    /// or none. Only Apache's broker, if it crashes before it responds, may keep just the first ones.
     ///
     /// # Errors
     /// As [`Producer::send`]; [`Error::Invalid`] if a message is delayed, the topics differ, two ids are equal, or the

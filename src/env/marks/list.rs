@@ -51,7 +51,7 @@ pub const MARKS: &[&str] = &[
     "a pause held a request",
     "a new master took over a group's pause or rate",
     "a request waited for its group's rate",
-    // docs/deduplication.md
+    // docs/producing.md
     "a whole batch was a duplicate",
     "a send was repeated after its de-duplication window",
     "a deleted topic's key for de-duplication was forgotten",
@@ -131,9 +131,8 @@ pub const MARKS: &[&str] = &[
     "a member went back to promotion by hand",
     "a deposed master's late registration was left out",
     "two replica groups had the same service address",
-    // docs/filter-modules.md
-    "a filter module failed on a message",
     // docs/filtering.md
+    "a filter module failed on a message",
     "the members of a group subscribed differently",
     "a read stopped before a message that another member wants",
     "a pull came before the heartbeat with its new filter",

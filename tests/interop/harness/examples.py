@@ -32,7 +32,7 @@ SETTINGS = {
 }
 # The pages whose commands a reader tries on the broker of README's first five minutes.
 PAGES = [
-    "concepts", "clients", "grpc", "ordering", "lite", "delayed-messages", "deduplication", "filtering", "cli",
+    "concepts", "clients", "grpc", "ordering", "lite", "delayed-messages", "producing", "filtering", "cli",
     "messages",
 ]
 
