@@ -192,7 +192,7 @@ tests:
           - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a, budget: topics}
             exp_annotations:
               summary: a uses 95% of its budget topics
-              description: Find the client that uses it, or raise its setting (docs/limits.md).
+              description: Find the client that uses it, or raise its setting (docs/bounds.md).
 
   - interval: 1m
     input_series:
@@ -206,7 +206,7 @@ tests:
           - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a, budget: topics}
             exp_annotations:
               summary: "a refuses work: its budget topics is used up"
-              description: Find the client that uses it, or raise its setting (docs/limits.md).
+              description: Find the client that uses it, or raise its setting (docs/bounds.md).
 
   - interval: 1m
     input_series:

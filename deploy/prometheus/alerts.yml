@@ -151,14 +151,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its budget {{ $labels.budget }}"
-          description: Find the client that uses it, or raise its setting (docs/limits.md).
+          description: Find the client that uses it, or raise its setting (docs/bounds.md).
 
       - alert: MetaqBudgetRefusals
         expr: increase(metaq_budget_refusals_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses work: its budget {{ $labels.budget }} is used up"
-          description: Find the client that uses it, or raise its setting (docs/limits.md).
+          description: Find the client that uses it, or raise its setting (docs/bounds.md).
 
       - alert: MetaqRetentionHeld
         expr: max by (cluster, node_id, consumer_group, topic) (metaq_retention_held) > 0

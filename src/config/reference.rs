@@ -7,7 +7,7 @@ const INTRODUCTION: &str = "\
 # Settings reference
 
 Look up any key of `broker.conf` or `namesrv.conf`. [Configuration](../configuration.md) is the guide: it covers files, flags,
-precedence and run-time changes. [Bounds](bounds.md) says what happens when a maximum is reached.
+precedence and run-time changes. [Bounds](../bounds.md) says what happens when a maximum is reached.
 
 The column **Change** says what happens when a request changes the key on a running server:
 

@@ -115,7 +115,9 @@ impl Model {
 
     /// Moves all clocks a day ahead, and waits until retention has deleted all segments but the last.
     pub async fn pass_day(&mut self) -> Verdict {
-        // docs/limits.md: the broker knows for a day which offsets of a broadcasting member are reused.
+        // docs/limits.md, "What the broker cannot see": after a loss of messages, the broker knows for a day which
+        // offsets of a broadcasting member are reused. A member that stays away for longer skips as many new messages.
+        // So does one that is stopped at a loss within a day of an earlier crash or election.
         for index in 0..self.groups.len() {
             if self.groups[index].member.kind.is_broadcasting() {
                 self.catch_up(index).await?;

@@ -185,7 +185,10 @@ impl Member {
     }
 
     /// Keeps a pull consumer that has been led elsewhere from committing its old offset at a master that has forgotten that.
-    /// The master would take the commit for a seek (docs/reference/rare-limits.md).
+    ///
+    /// Java's pull consumer commits its old offset until it gets a message. After a restart or an election, the master
+    /// takes that commit for a seek: the group repeats messages, or those that the commit passes are listed as missed
+    /// (docs/limits.md, "What the broker cannot see").
     pub fn drop_led_commits(&mut self, broker: usize) {
         for (_, cursor) in self.cursors.iter_mut().filter(|(queue, _)| queue.broker == broker && self.kind.seeks()) {
             cursor.commit.take_if(|commit| *commit != cursor.next);

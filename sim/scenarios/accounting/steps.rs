@@ -119,7 +119,7 @@ impl Model {
     }
 
     /// Gives all servers the same time, because a master does not correct for its predecessor's clock
-    /// (docs/reference/rare-limits.md). The consumers' clock is a little behind: one that is ahead tells no start.
+    /// (docs/limits.md, "Clocks"). The consumers' clock is a little behind: one that is ahead tells no start.
     fn align_clocks(&self) {
         let world = &self.world;
         let clock = |node| world.oscillator(node).now().0;

@@ -77,7 +77,8 @@ struct Model {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (stage, caller) = start(&world, &plan).await?;
-    // docs/reference/rare-limits.md: a master corrects for the clock of another replica group, but not for that of its predecessor.
+    // docs/limits.md, "Clocks": a master that learns late of a group's start finds the position by time. It corrects
+    // for the clock of another replica group, but not for that of its predecessor.
     for members in &stage.members {
         let clock = |node| world.oscillator(node).now().0;
         let latest = members.iter().map(|node| clock(*node)).max().unwrap_or_default();

@@ -1,4 +1,5 @@
-//! A message that waits at a master while a fault moves its clock is exempt from timing checks.
+//! A message that waits at a master while a fault moves its clock is exempt from timing checks
+//! (docs/limits.md, "Clocks").
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

@@ -1,5 +1,14 @@
 //! A replica group is exempt from checks of its data once one of its disks has faked an fsync or corrupted data,
-//! because other members may have copied the corruption.
+//! because other members may have copied the corruption (docs/limits.md, "Lost copies").
+//!
+//! These cases are not repaired:
+//!
+//! - A slave receives a corrupt record that it did not have. A corrupt length stalls the copy until that many bytes
+//!   have arrived. If the checksum covers only the body, a corrupt queue offset leaves messages out of the slave's
+//!   queue.
+//! - A start that rebuilds a corrupt queue file fsyncs the entries only at its end, so a power cut can tear one. Only
+//!   `metaq store check` detects that.
+//! - The filler after a segment's last record is lost. The broker then logs a lost message, although none is.
 
 use crate::world::{NodeId, World};
 

@@ -1,4 +1,5 @@
-//! The time up to which faults may have destroyed what a disk stored. Nothing that is stored later is exempt.
+//! The time up to which faults may have destroyed what a disk stored. Nothing that is stored later is exempt
+//! (docs/limits.md, "Lost copies").
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! Tracks the commit log records that a run is allowed to lose, in the election of a new master or through a failing
-//! disk. Checkers exempt only these records, and the requests that wrote them.
+//! disk. Checkers exempt only these records, and the requests that wrote them (docs/limits.md, "Lost copies").
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

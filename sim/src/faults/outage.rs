@@ -90,7 +90,9 @@ fn draw(d: &mut Draw<'_>) -> Fault {
 /// Builds an outage, and adjusts it so that it stays within the documented guarantees.
 pub(crate) fn outage(machine: String, end: End, disk: DiskFate, down_us: u64) -> Fault {
     // Stop cleanly before corrupting a record, so that its queue entry is durable. A corrupt record that has lost its
-    // queue entry may stay without one (docs/reference/rare-limits.md).
+    // queue entry may stay without one (docs/limits.md, "Lost copies"): recovery asks the other brokers for it only
+    // once, and a later repair adds no entry if it was the last record of its queue, or belongs before the queue's
+    // first file.
     let end = if disk == DiskFate::FirstRecordRots { End::CleanStop } else { end };
     Fault::Outage(OutageFault::Outage { machine, end, disk, down_us })
 }
@@ -191,7 +193,11 @@ impl DiskFate {
     }
 
     /// Whether this machine's log has the record that the disk fault would destroy, and the broker is expected to get
-    /// it back. docs/reference/rare-limits.md lists what is not repaired.
+    /// it back.
+    ///
+    /// A new master reads the POP journal and the records of transactions without waiting for a repair, so a corrupt
+    /// one counts as lost (docs/limits.md, "Lost copies"). A member whose remaining log shares no record with its
+    /// master's cannot rejoin ("With automatic failover").
     pub(crate) fn is_repairable(self, world: &World, node: NodeId) -> bool {
         let disk = world.disk(node);
         let names = disk.peek_names(Path::new(LOG));

@@ -74,7 +74,7 @@ impl SiteFault {
                 world.later(lasts, |world| world.network().slow_names(Duration::ZERO));
             }
             // Skip the fault if a server's disk was just wiped: host names have to resolve correctly while a node joins
-            // the cluster with an empty data folder (docs/limits.md).
+            // the cluster with an empty data folder (docs/limits.md, "With automatic failover").
             SiteFault::StaleNames { .. } if servers().into_iter().any(|node| was_just_emptied(world, node)) => {
                 return false;
             }

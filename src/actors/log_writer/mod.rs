@@ -10,6 +10,10 @@
 //! Records that are this durable are *confirmed*. Consumers read only those, whereas slaves copy all that is appended.
 //!
 //! In *slave mode* the writer refuses batches, and appends the master's bytes instead (`Replicate`).
+//!
+//! The writer's thread can block on the disk: for the file system's journal when it creates or appends to a file, and
+//! for the last page of an idle queue that has left the cache. It also reads the log during a start, a promotion, a
+//! slave's truncation and a repair.
 
 mod copies;
 mod following;

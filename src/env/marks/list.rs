@@ -164,7 +164,7 @@ pub const MARKS: &[&str] = &[
     "a renewal followed its lease to another master",
     "the attempt id of a failed forwarded receive was kept",
     "a member that is cut off took no gRPC connection",
-    // docs/limits.md
+    // docs/limits.md and docs/bounds.md
     "a peer sent what is no frame",
     "a connection was not accepted",
     "unwritten responses were above half of their budget",

@@ -73,7 +73,7 @@ class Account:
 
 @dataclass(frozen=True)
 class Habits:
-    """The ways in which a client loses messages that the broker cannot see. Each stands in docs/limits.md."""
+    """The ways in which a client loses messages that the broker cannot see. See docs/limits.md and client-faults.md."""
 
     # It begins at the end of a queue that is new to it.
     picks_first_offset: bool = False

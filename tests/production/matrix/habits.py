@@ -1,4 +1,4 @@
-"""Which client may lose what in the table of delivery. docs/limits.md has each of these limits."""
+"""Which client may lose what in the table of delivery. docs/limits.md or client-faults.md has each case."""
 
 import itertools
 import re

@@ -56,7 +56,7 @@ class Member:
     # Its earlier deliveries do not count.
     rewound: float = 0
     dead_letters: set[str] = field(default_factory=set)
-    # It has needed the restart that docs/limits.md asks for.
+    # It has needed the restart that docs/client-faults.md asks for.
     was_stuck: bool = False
     # Why it could not start.
     failure: str | None = None

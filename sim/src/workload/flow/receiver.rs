@@ -83,7 +83,7 @@ impl Receiver<'_> {
         let (Link::Grpc(sdk), true) = (&mut self.leases.link, app.flow.consumes.is_push()) else { return };
         if !self.is_settled && app.stage.phase() == Phase::Settled && self.agenda.is_empty() {
             // A broker does not notice if a receive's response is lost behind a proxy, and keeps renewing the leases of
-            // the messages in it. They stay invisible for 3 h (docs/reference/pop.md) or until their consumer shuts
+            // the messages in it. They stay invisible for 3 h (docs/pop.md) or until their consumer shuts
             // down, so restart the consumer once.
             if app.flow.consumes_via == Via::Proxy || app.random("restarts").chance(500) {
                 if !sdk.is_ok(&NotifyClientTerminationRequest { group: Resource::named(group) }).await {

@@ -1,4 +1,4 @@
-//! Checks, call by call, the gRPC responses that docs/grpc.md, docs/pop.md and their pages in docs/reference/ describe.
+//! Checks, call by call, the gRPC responses that docs/grpc.md, docs/pop.md and docs/bounds.md describe.
 //! It runs after the last fault. The topics are at the first broker, and the calls go to any healthy member of any
 //! replica group.
 

@@ -121,8 +121,8 @@ pub async fn switch_over(c: &mut Client) -> Taken {
 
 /// Stops or kills a SYNC_MASTER, promotes a slave with `broker promote`, and restarts the old master as a slave.
 pub async fn promote_by_hand(c: &mut Client) -> Taken {
-    // Skip the step if a slave has lost its oldest segment, whose messages it treats as expired
-    // (docs/reference/rare-limits.md).
+    // Skip the step if a slave has lost its oldest segment, whose messages it treats as expired. Its promotion would
+    // lose them, and end the lite topics that have no later message (docs/limits.md, "Without automatic failover").
     let stage = &c.run.stage;
     let data_loss_node = stage.watch().data_loss_node.filter(|node| stage.members[c.topic.broker].contains(node));
     let master = stage.present_master(c.topic.broker);
