@@ -1,6 +1,8 @@
 //! Options of producers and consumers: each has its effect and its range.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -8,18 +10,20 @@ use std::time::Duration;
 use futures::future::{Either, join_all, select};
 use metaq::client::{
     Action, Allocation, AutoBatch, Client, ConsumeFrom, Error, LocalTransaction, Message, NextPull, OrderlyAction,
-    ProducerBuilder, PullConsumerBuilder, PushConsumerBuilder,
+    Position, ProducerBuilder, PullConsumerBuilder, PushConsumerBuilder,
 };
 use metaq::env::Millis;
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::message::sys_flag;
 use metaq::proto::remoting::{Command, Response, request, response};
+use metaq::simulation::Simulation;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use super::scripted::broker;
+use super::polling::poll;
+use super::scripted::{broker, found};
 use super::support::{pull, push, send};
-use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, sent_response};
+use crate::support::{Cluster, LIMIT, ScriptedServer, eventually, sent_response, stored_record};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -418,4 +422,62 @@ async fn offsets_are_committed_only_as_told() {
         consumer.close().await.unwrap();
         assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), expected);
     }
+}
+
+#[tokio::test]
+async fn without_auto_commit_neither_a_start_nor_a_moved_offset_nor_a_seek_is_committed() {
+    let (nameserver, broker) = broker(|command| match (command.code, command.ext("queueOffset")) {
+        (request::QUERY_CONSUMER_OFFSET, _) => Some(Response::error(response::QUERY_NOT_FOUND, "new")),
+        (request::GET_MIN_OFFSET, _) => Some(Response::success().with("offset", "0")),
+        (request::GET_MAX_OFFSET, _) => Some(Response::success().with("offset", "7")),
+        (request::PULL_MESSAGE, Some("7")) => {
+            Some(Response { code: response::PULL_OFFSET_MOVED, ..found(0, Vec::new()) })
+        }
+        (request::PULL_MESSAGE, Some("0")) => Some(found(1, stored_record(b"m0", ""))),
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let queue = client.admin().queues("Orders").await.unwrap().remove(0);
+    let mut consumer = pull(&client).consume_from(ConsumeFrom::Last).auto_commit(false).start().await.unwrap();
+    assert_eq!(poll(&mut consumer, 1).await, ["m0"]);
+    consumer.commit().await.unwrap();
+    consumer.seek(&queue, Position::Offset(3)).await.unwrap();
+    consumer.close().await.unwrap();
+
+    let commits = broker.asked(request::UPDATE_CONSUMER_OFFSET);
+    assert_eq!(Vec::from_iter(commits.iter().map(|commit| commit.ext("commitOffset"))), [Some("1")]);
+}
+
+/// The time is simulated, since the periodic commit comes only after 5 s.
+#[test]
+fn only_a_consumer_with_auto_commit_commits_periodically() {
+    const SECOND: Duration = Duration::from_secs(1);
+    Simulation::new().seeds(0..1).faults(0).duration(2 * SECOND).settle_within(20 * SECOND).run(|world| {
+        let has_ended = Rc::new(Cell::new(false));
+        world.service("billing", Rc::clone(&has_ended), async |client, has_ended| {
+            client.admin().create_topic("Orders", 1).await?;
+            client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
+            let queue = client.admin().queues("Orders").await?.remove(0);
+            let builder = |group: &str| client.pull_consumer(group).subscribe("Orders", "*");
+            let mut manual = builder("manual").consume_from(ConsumeFrom::First).auto_commit(false).start().await?;
+            let mut automatic = builder("automatic").consume_from(ConsumeFrom::First).start().await?;
+            for consumer in [&mut manual, &mut automatic] {
+                while consumer.poll(SECOND).await?.is_empty() {}
+                // This poll marks the message as consumed.
+                consumer.poll(MS).await?;
+            }
+
+            while client.admin().committed("automatic", &queue).await? != Some(1) {
+                manual.poll(SECOND).await?;
+            }
+            manual.poll(SECOND).await?;
+            assert_ne!(client.admin().committed("manual", &queue).await?, Some(1));
+            manual.commit().await?;
+            assert_eq!(client.admin().committed("manual", &queue).await?, Some(1));
+            has_ended.set(true);
+            Ok(())
+        });
+        world.check(move || if has_ended.get() { Ok(()) } else { Err("no periodic commit has come".into()) });
+    });
 }
