@@ -354,7 +354,7 @@ impl Mirror {
         if let Some(mut master) = offsets {
             if let Some(copy) = &self.failover.standby {
                 let fetched = FetchedOffsets { offsets: master.offsets, time, log_end };
-                master.offsets = standby::hold_offsets(&self.parts, copy, fetched, &newly_deleted);
+                master.offsets = standby::hold_offsets(&log.store, &tables.offsets(), copy, fetched, &newly_deleted);
             }
             let mut offsets = tables.offsets();
             offsets.mirror(&master.offsets, node.now(), &mut effects);

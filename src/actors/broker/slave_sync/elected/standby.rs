@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::MetadataSyncArguments;
 use crate::actors::failover::Failover;
 use crate::actors::ha::StandbyCopy;
+use crate::broker::offsets::OffsetTable;
 use crate::broker::table_copy::TableChanges;
 use crate::env::Canary;
 use crate::ha::standby::held_offsets::FetchedOffsets;
@@ -34,13 +35,12 @@ pub(super) async fn newly_deleted(store: &Store, of_master: &DeletedTopics) -> B
 
 /// Holds the master's offsets, and returns those that may be applied at once.
 pub(super) fn hold_offsets(
-    parts: &MetadataSyncArguments,
+    store: &Store,
+    own: &OffsetTable,
     copy: &StandbyCopy,
     fetched: FetchedOffsets,
     newly_deleted: &BTreeSet<String>,
 ) -> Offsets {
-    let store = &parts.log.store;
-    let own = parts.tables.offsets();
     let is_deleted = |key: &str| Offsets::split_key(key).is_some_and(|(topic, _)| newly_deleted.contains(topic));
     let bound = |key: &str, queue_id: i32| {
         let Some((topic, group)) = Offsets::split_key(key).filter(|_| !is_deleted(key)) else { return 0 };
@@ -55,17 +55,21 @@ pub(super) fn hold_offsets(
 /// Applies the held offsets whose log is confirmed and fsynced here. Returns whether none are left.
 pub(super) fn release_offsets(parts: &MetadataSyncArguments, copy: &StandbyCopy) -> bool {
     let MetadataSyncArguments { node, log, tables, .. } = parts;
-    let safe = match node.env.canary(Canary::StandbyOffsetsAtOnce) {
-        true => u64::MAX,
-        false => log.store.confirmed().min(log.store.flushed()).0,
-    };
-    let released = copy.offsets.lock().release(safe);
-    if let Some(offsets) = released {
+    if let Some(offsets) = take_safe_offsets(&log.store, copy) {
         let mut effects = Vec::new();
         tables.offsets().mirror(&offsets, node.now(), &mut effects);
         tables.submit(effects);
     }
     copy.offsets.lock().is_empty()
+}
+
+/// Takes the newest held offsets whose log is confirmed and fsynced here.
+fn take_safe_offsets(store: &Store, copy: &StandbyCopy) -> Option<Offsets> {
+    let safe = match store.env.canary(Canary::StandbyOffsetsAtOnce) {
+        true => u64::MAX,
+        false => store.confirmed().min(store.flushed()).0,
+    };
+    copy.offsets.lock().release(safe)
 }
 
 #[cfg(test)]
@@ -74,6 +78,7 @@ mod tests {
 
     use super::*;
     use crate::actors::failover::GroupSettings;
+    use crate::broker::offsets::{Commit, Who};
     use crate::config::broker::{BrokerSettings, InEffect};
     use crate::env::{Env, Millis, Published, real};
     use crate::proto::message::{NewRecord, encode_record, patch_offsets};
@@ -83,8 +88,8 @@ mod tests {
     /// Where the log of [`open_copy`] ends.
     const END: u64 = 100;
 
-    /// Opens a store with one replicated record, which is confirmed and not fsynced.
-    async fn open_copy(env: &Env, root: &Path) -> Opened {
+    /// The record of the master's log with this number, counted from 0. Each has [`END`] bytes.
+    fn record(number: u64) -> Vec<u8> {
         let host = "127.0.0.1:10911".parse().unwrap();
         let message = NewRecord {
             topic: "T",
@@ -102,7 +107,12 @@ mod tests {
         };
         let mut bytes = Vec::new();
         encode_record(&mut bytes, &message).unwrap();
-        patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(0), Millis(1));
+        patch_offsets(&mut bytes, QueueOffset(number), PhysicalOffset(number * END), Millis(1));
+        bytes
+    }
+
+    /// Opens a store with one replicated record, which is confirmed and not fsynced.
+    async fn open_copy(env: &Env, root: &Path) -> Opened {
         let options = StoreOptions {
             segment_size: 4096,
             queue_file_size: 160,
@@ -112,7 +122,7 @@ mod tests {
         };
         let mut opened = crate::store::open(env, options).await.unwrap();
         opened.writer.set_following(true);
-        opened.writer.append_replicated(PhysicalOffset(0), &bytes).await.unwrap();
+        opened.writer.append_replicated(PhysicalOffset(0), &record(0)).await.unwrap();
         assert_eq!((opened.store.confirmed().0, opened.store.flushed().0), (END, 0));
         opened
     }
@@ -176,6 +186,74 @@ mod tests {
                 DeletedTopics { deleted: deleted.map(|(topic, at)| (topic.to_owned(), at)).into(), epoch: None };
             let topics = newly_deleted(&opened.store, &of_master).await;
             assert_eq!(Vec::from_iter(topics), ["Again", "Ahead", "Unknown"]);
+        });
+    }
+
+    /// The master's offsets in queue 0, by key, when its log ended at `log_end`.
+    fn fetched(log_end: u64, offsets: &[(&str, i64)]) -> FetchedOffsets {
+        let offset_table = offsets.iter().map(|(key, offset)| ((*key).to_owned(), [(0, *offset)].into())).collect();
+        FetchedOffsets { offsets: Offsets { offset_table, ..Offsets::default() }, time: None, log_end }
+    }
+
+    fn shown(offsets: Offsets) -> String {
+        Vec::from_iter(offsets.offset_table.iter().map(|(key, queues)| format!("{key}={}", queues[&0]))).join(" ")
+    }
+
+    /// A table in which the group `g` has the offset 5 in queue 0 of `T` and of `U`.
+    fn own_offsets() -> OffsetTable {
+        let mut own = OffsetTable::new(500, 100);
+        for topic in ["T", "U"] {
+            assert_eq!(own.commit("g", (topic, 0), 5, (Who::Other, None), Millis(0), &mut Vec::new()), Commit::Stored);
+        }
+        own
+    }
+
+    #[test]
+    fn an_offset_rises_only_once_its_log_is_both_fsynced_and_confirmed() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        real::block_on(async {
+            let mut opened = open_copy(&env, root.path()).await;
+            let own = own_offsets();
+            let copy = StandbyCopy::default();
+            for (log_end, offset) in [(END, 10), (2 * END, 20)] {
+                let of_master = fetched(log_end, &[("T@g", offset), ("T@new", offset), ("U@g", 2)]);
+                let at_once = hold_offsets(&opened.store, &own, &copy, of_master, &BTreeSet::new());
+                assert_eq!(shown(at_once), "T@g=5 T@new=0 U@g=2");
+            }
+            assert!(take_safe_offsets(&opened.store, &copy).is_none());
+
+            opened.writer.set_confirm_limit(Some(PhysicalOffset(END)));
+            opened.writer.append_replicated(PhysicalOffset(END), &record(1)).await.unwrap();
+            let done = opened.writer.start_sync().unwrap().await;
+            opened.writer.finish_sync(done).unwrap();
+            assert_eq!((opened.store.confirmed().0, opened.store.flushed().0), (END, 2 * END));
+            assert_eq!(take_safe_offsets(&opened.store, &copy).map(shown).unwrap(), "T@g=10 T@new=10 U@g=2");
+
+            opened.writer.set_confirm_limit(None);
+            assert_eq!(take_safe_offsets(&opened.store, &copy).map(shown).unwrap(), "T@g=20 T@new=20 U@g=2");
+        });
+    }
+
+    #[test]
+    fn a_deleted_topic_or_group_keeps_neither_its_applied_nor_its_held_offsets() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        real::block_on(async {
+            let mut opened = open_copy(&env, root.path()).await;
+            let own = own_offsets();
+            let copy = StandbyCopy::default();
+            let before = fetched(END, &[("T@g", 10), ("U@deleted", 10), ("U@g", 10)]);
+            hold_offsets(&opened.store, &own, &copy, before, &BTreeSet::new());
+
+            // The master has deleted `T` and created it again, and the standby lacks the new topic's log.
+            let after = fetched(2 * END, &[("T@g", 8), ("U@g", 20)]);
+            let at_once = hold_offsets(&opened.store, &own, &copy, after, &BTreeSet::from(["T".to_owned()]));
+            assert_eq!(shown(at_once), "T@g=0 U@g=5");
+
+            let done = opened.writer.start_sync().unwrap().await;
+            opened.writer.finish_sync(done).unwrap();
+            assert_eq!(take_safe_offsets(&opened.store, &copy).map(shown).unwrap(), "T@g=0 U@g=10");
         });
     }
 }
