@@ -98,7 +98,10 @@ impl Voter {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::super::survey::tests::{empty, member, responses};
+    use super::super::tests::{Nodes, add_group, bootstrap, until, with_nodes};
     use super::*;
 
     fn recovered(voter: u64) -> Hello {
@@ -136,5 +139,33 @@ mod tests {
     fn a_recovered_node_that_is_in_a_cluster_founds_no_other() {
         let own = Hello { cluster: Some(8), ..recovered(9) };
         assert_eq!(judge(&own, &responses([Some(own.clone()), None, None]), true), None);
+    }
+
+    #[test]
+    fn no_store_founds_its_group_before_the_peers_places_and_the_retirements_are_committed() {
+        assert!(!Founding::default().holds_back());
+        with_nodes(async |nodes: &Nodes| {
+            let retired = Group { retired: true, ..Group::default() };
+            let founding = Founding {
+                founders: ["broker-a".to_owned()].into(),
+                retired: [("broker-b".to_owned(), retired)].into(),
+                is_prepared: false,
+            };
+            let voter = nodes[0].start(1, founding).boxed_local().await;
+            voter.go_on_founding().boxed_local().await;
+            assert!(voter.site.founding().holds_back(), "it has no cluster yet");
+
+            bootstrap(&voter, &nodes[..1]).boxed_local().await;
+            voter.go_on_founding().boxed_local().await;
+            assert!(!voter.site.founding().holds_back());
+            assert!(voter.machine.image().groups.get("broker-b").is_some_and(|group| group.retired));
+            until(async || voter.roster().listed() == voter.site.peers).await;
+            assert_eq!(voter.roster().voters, [BTreeSet::from([1_u64])]);
+            assert!(voter.site.is_founding());
+
+            add_group(&voter, "broker-a").await;
+            voter.go_on_founding().boxed_local().await;
+            assert!(!voter.site.is_founding());
+        });
     }
 }

@@ -18,6 +18,8 @@ mod serve;
 mod site;
 mod storing;
 mod survey;
+#[cfg(test)]
+mod tests;
 mod upkeep;
 mod voter;
 

@@ -136,3 +136,100 @@ impl Voter {
         roster.addresses.iter().filter_map(named).reduce(|all, next| format!("{all}; {next}"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use futures::future::select;
+
+    use super::super::Founding;
+    use super::super::formats::{Hello, Place};
+    use super::super::tests::{Nodes, add_group, form_cluster, has_to_renew, until, with_nodes};
+    use super::*;
+
+    #[test]
+    fn a_voter_that_has_lost_entries_gets_no_others_and_has_to_draw_a_new_id() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, sound, _] = form_cluster(nodes).boxed_local().await;
+            let reverted = nodes[2].start(3, Founding::default()).boxed_local().await;
+            add_group(&leader, "broker-a").await;
+            until(async || leader.peers().has_reverted(3)).await;
+
+            let is_told = until(async || has_to_renew(&reverted));
+            select(leader.watch_storing().boxed_local(), is_told.boxed_local()).await;
+            assert_eq!(leader.defect(3).as_deref(), Some(REVERTED));
+            assert!(!leader.stores(3));
+            assert_eq!(reverted.files.state().last(), None);
+            assert!(!has_to_renew(&sound));
+        });
+    }
+
+    #[test]
+    fn without_a_majority_of_others_a_voter_keeps_its_id_and_counts_again_only_once_none_is_absent() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, second, third] = form_cluster(nodes).boxed_local().await;
+            let unchanged = second.hello();
+            let replaced = Hello { voter: 9, ..second.hello() };
+            nodes[1].stop().await;
+            until(async || !leader.is_alive(2) && leader.stores(3)).await;
+
+            let is_held_out_after_mending = async |of_second: Option<Result<Hello, String>>| {
+                let own = third.hello();
+                leader.peers().responses = [(3, Ok(own))].into();
+                leader.peers().responses.extend(of_second.map(|response| (2_u64, response)));
+                let roster = leader.roster();
+                leader.mend(3, &nodes[2].address, &roster).boxed_local().await;
+                assert!(!has_to_renew(&third), "the others could not commit its new id");
+                leader.peers().has_reverted(3)
+            };
+            // A voter whose log only differs still stores entries, but is no part of the majority that replaces it.
+            assert!(!is_held_out_after_mending(None).await);
+
+            leader.peers().on_reverted(3);
+            assert!(is_held_out_after_mending(None).await);
+            assert!(is_held_out_after_mending(Some(Err("it is starting".to_owned()))).await);
+            assert!(is_held_out_after_mending(Some(Ok(unchanged.clone()))).await, "it may follow a later leader");
+            assert!(!is_held_out_after_mending(Some(Ok(replaced))).await);
+
+            leader.peers().on_reverted(2);
+            leader.peers().on_reverted(3);
+            assert!(!is_held_out_after_mending(Some(Ok(unchanged))).await);
+        });
+    }
+
+    #[test]
+    fn a_voter_that_has_committed_what_the_leaders_log_contradicts_has_lost_its_state() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, second, _] = form_cluster(nodes).boxed_local().await;
+            let last = leader.files.state().last().unwrap();
+            let of_earlier_leader = Place { term: last.term - 1, leader: 2, ..last };
+            for (committed, has_lost) in [(None, false), (Some(last), false), (Some(of_earlier_leader), true)] {
+                let hello = Hello { committed, ..second.hello() };
+                leader.peers().responses.insert(2, Ok(hello));
+                assert_eq!(leader.has_lost_state(2), has_lost, "{committed:?}");
+            }
+        });
+    }
+
+    #[test]
+    fn a_voter_that_responds_does_not_count_while_it_lags_or_cannot_write() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, second, _] = form_cluster(nodes).boxed_local().await;
+            let last = leader.files.state().last().unwrap();
+            leader.peers().due = Some(last);
+            until(async || leader.stores(1) && leader.stores(2) && leader.stores(3)).await;
+
+            let hello = Hello { disk_trouble: Some("its disk is full".to_owned()), ..second.hello() };
+            leader.peers().responses.insert(2, Ok(hello));
+            assert!(!leader.stores(2));
+            until(async || leader.fatal_defects().is_none()).await;
+
+            leader.peers().due = Some(Place { index: last.index + 1, ..last });
+            assert!(!leader.stores(3));
+            assert!(leader.fatal_defects().is_some());
+
+            leader.notes().disk_trouble = Some("its disk is full".to_owned());
+            assert!(!leader.stores(1));
+        });
+    }
+}

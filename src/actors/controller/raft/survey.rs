@@ -303,4 +303,21 @@ pub(super) mod tests {
             assert!(finding.starts_with("Wrong") && finding.contains(cause), "{cause}: {finding}");
         }
     }
+
+    #[test]
+    fn a_recovery_is_advised_only_if_no_leader_is_known_and_half_of_the_voters_have_lost_their_files() {
+        assert_eq!(finding([Hello { led: true, ..member(1) }, empty(4), empty(5)].map(Some)), "Fine");
+        assert!(finding([member(1), member(2), empty(5)].map(Some)).starts_with("Waiting"));
+        assert!(finding([Some(member(1)), None, None]).starts_with("Waiting"));
+
+        let mut one_of_two = member(1);
+        one_of_two.roster.voters = vec![BTreeSet::from([1, 2])];
+        assert!(finding([Some(one_of_two), Some(empty(4)), None]).contains("metaq store recover"));
+    }
+
+    #[test]
+    fn a_controller_that_has_lost_its_files_waits_for_its_former_place() {
+        let led = Hello { led: true, ..member(2) };
+        assert!(finding([Some(empty(4)), Some(led), None]).contains("waiting to take its place as a:1"));
+    }
 }

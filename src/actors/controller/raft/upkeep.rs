@@ -157,3 +157,110 @@ impl Voter {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::Ordering;
+
+    use futures::FutureExt;
+    use futures::future::select;
+
+    use super::super::Founding;
+    use super::super::formats::{Ballot, Call, Message, Reply};
+    use super::super::links::CALL_LIMIT;
+    use super::super::tests::{CLUSTER, Nodes, bootstrap, form_cluster, has_to_renew, until, with_nodes};
+    use super::*;
+
+    async fn survey_once(voter: &Voter) {
+        let mut absent = BTreeSet::new();
+        voter.survey(&mut absent, true).boxed_local().await;
+    }
+
+    /// Whether the committed membership has `id`, as a voter or a learner.
+    fn is_listed(leader: &Voter, id: u64) -> bool {
+        leader.machine.image().roster.addresses.contains_key(&id)
+    }
+
+    #[test]
+    fn a_controller_that_has_lost_its_files_replaces_its_former_self_only_once_it_has_the_log() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, _, _] = form_cluster(nodes).boxed_local().await;
+            nodes[2].refuses_entries.store(true, Ordering::SeqCst);
+            nodes[2].start(9, Founding::default()).boxed_local().await;
+            until(async || {
+                survey_once(&leader).await;
+                is_listed(&leader, 9)
+            })
+            .await;
+            until(async || leader.is_alive(9)).await;
+            leader.settle().boxed_local().await.unwrap();
+            assert!(!leader.machine.image().roster.is_voter(9));
+
+            nodes[2].refuses_entries.store(false, Ordering::SeqCst);
+            let has_joined = until(async || leader.roster().voters == [BTreeSet::from([1_u64, 2, 9])]);
+            select(leader.keep_up().boxed_local(), has_joined.boxed_local()).await;
+        });
+    }
+
+    #[test]
+    fn after_a_survey_a_voter_supports_no_candidate_that_lacks_what_is_committed() {
+        with_nodes(async |nodes: &Nodes| {
+            let [_, second, _] = form_cluster(nodes).boxed_local().await;
+            assert!(second.peers().check_election(None).is_ok());
+            until(async || {
+                survey_once(&second).await;
+                second.peers().check_election(None).is_err()
+            })
+            .await;
+        });
+    }
+
+    #[test]
+    fn a_controller_that_has_joined_a_cluster_since_its_survey_bootstraps_no_other() {
+        with_nodes(async |nodes: &Nodes| {
+            let [_, second, _] = form_cluster(nodes).boxed_local().await;
+            second.found([(2, nodes[1].address.clone())].into()).boxed_local().await;
+            assert_eq!(second.files.state().bound(), Some(CLUSTER));
+            assert!(!has_to_renew(&second));
+        });
+    }
+
+    #[test]
+    fn an_empty_controller_that_has_voted_draws_a_new_id_before_it_bootstraps() {
+        with_nodes(async |nodes: &Nodes| {
+            let voter = nodes[0].start(1, Founding::default()).boxed_local().await;
+            until(async || {
+                let ballot = Ballot { term: 3, candidate: 9, won: false };
+                let message = Message::Vote { ballot, last: None, trial: false, invited: false };
+                let call = Call::To { cluster: CLUSTER, voter: 1, message };
+                let reply = voter.site.links.call(&nodes[0].address, call, CALL_LIMIT).boxed_local().await;
+                matches!(reply, Ok(Reply::Vote { granted: true, .. }))
+            })
+            .await;
+            voter.found([(1, nodes[0].address.clone())].into()).boxed_local().await;
+            assert_eq!(voter.files.state().bound(), None);
+            assert!(has_to_renew(&voter));
+        });
+    }
+
+    #[test]
+    fn a_recovered_node_lets_no_peer_in_before_its_stores_have_founded_their_groups() {
+        with_nodes(async |nodes: &Nodes| {
+            let recovered = Founding { founders: ["broker-a".to_owned()].into(), ..Founding::default() };
+            let leader = nodes[0].start(1, recovered).boxed_local().await;
+            nodes[1].start(2, Founding::default()).boxed_local().await;
+            bootstrap(&leader, &nodes[..1]).boxed_local().await;
+            leader.go_on_founding().boxed_local().await;
+            until(async || leader.roster().listed().len() == 3).await;
+            survey_once(&leader).await;
+            assert!(!is_listed(&leader, 2));
+
+            leader.site.founding().founders.clear();
+            until(async || {
+                survey_once(&leader).await;
+                is_listed(&leader, 2)
+            })
+            .await;
+        });
+    }
+}
