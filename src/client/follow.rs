@@ -3,6 +3,10 @@
 //! A master that hangs or is partitioned closes no connection, so a long poll would wait for its full timeout. While a
 //! broker leaves requests unanswered, the client refreshes its routes, and abandons the connection once they no longer
 //! list that broker.
+//!
+//! A route of such a group is fetched from all NameServers, and the highest epoch wins. A failed send fetches the route
+//! before its next attempt. If there is no other broker to turn to, an attempt that has reached no master does not
+//! count as a retry.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;

@@ -1,6 +1,10 @@
 //! How a store that `metaq store recover` has prepared, the *founder*, begins its replica group anew.
 //!
 //! The new group has another id than the former one, so no store from before the recovery can join it (INV-FO-14).
+//!
+//! If the controllers still have the former group, they first retire it, but only while none of its members runs.
+//! Members name the former ids in their heartbeats. A controller that still has such a group responds as if it did not
+//! lead. It gives up nothing, because the heartbeat may come from a rehearsal.
 
 use super::groups::{Refusal, because};
 use crate::proto::controller::{Application, Group};

@@ -3,6 +3,9 @@
 //! Each server and client gets one [`Env`] at its start, and reaches the operating system only through it.
 //! `real::env()` returns the one for production, and what a program creates gets that of `ambient()`. The simulator
 //! passes its own, so the same source runs over TCP and in a deterministic simulation.
+//!
+//! The Cargo feature `sim` selects ractor's runtime, and opens a few hooks, such as a bucket in place of an S3 server.
+//! Beyond that, a simulated server differs only where the code asks `is_simulated`.
 
 mod bucket;
 mod checked_clock;

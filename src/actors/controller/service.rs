@@ -1,4 +1,14 @@
 //! Decodes and serves the requests to the controller that arrive on the NameServer's port.
+//!
+//! | response code | meaning |
+//! | --- | --- |
+//! | 2007 | This controller does not lead. Nothing was proposed. |
+//! | 2 | No majority has responded in time, or the leader has changed. The change may still be committed. |
+//! | 1 | The request is refused, and the remark has the reason. |
+//! | 3 | The NameServer has no `--peers`. |
+//!
+//! Rights apply if the NameServer has inner credentials. Controllers sign with those, so they need no broker. A user's
+//! right is confirmed by a master, or by a slave where a replica group has none.
 
 use std::net::IpAddr;
 

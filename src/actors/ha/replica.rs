@@ -5,6 +5,9 @@
 //!
 //! The task first tries RocketMQ's AutoSwitchHA protocol, which has epochs ([`Protocol::Switch`]). For an Apache master
 //! that does not speak it, the task falls back to DefaultHA ([`Protocol::Plain`]).
+//!
+//! From an Apache master, a slave cannot learn the offsets of queues whose messages have all expired. Once promoted, it
+//! numbers such a queue from 0.
 
 use std::io;
 use std::sync::Arc;

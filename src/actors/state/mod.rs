@@ -9,6 +9,9 @@
 //! | [`Replication`] | the state of replication, and the replica group |
 //!
 //! Each part is shared through an `Arc`. No lock is held across an await.
+//!
+//! Sessions and the log writer share a thread, so no periodic job there may walk a table. Registrations and saves carry
+//! only changes. Another thread encodes a large table, and takes its lock for a few rows at a time.
 
 mod accounts;
 mod unread;

@@ -1,7 +1,7 @@
 //! The rules of lite topics, which are named queues within a *parent* topic: the attributes of parents and consumer
 //! groups, and subscriptions.
 //!
-//! docs/internals/lite.md explains the design.
+//! docs/internals/delivery.md explains the design.
 
 mod ready;
 mod subscribers;

@@ -3,6 +3,9 @@
 //! The controllers keep a *pending change* for each topic, consumer group or user concerned. It has up to two steps: a
 //! deletion, and a copy from a *holder*, which is a replica group that has the change. No command writes to a topic,
 //! group or user while it has a pending change here, so a copy overwrites nothing newer.
+//!
+//! A copy keeps queues readable that hold messages. It also keeps the permission and the numbers of queues, unless a
+//! missed update has named them. Consumer groups are copied before topics, because a topic's route brings consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

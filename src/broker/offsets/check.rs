@@ -14,6 +14,11 @@
 //!
 //! A commit that would be led back is ignored. A client that does not follow is served after [`RESET_GUARD_MS`], and the
 //! range is recorded.
+//!
+//! Only PULL_OFFSET_MOVED resets a push consumer's commit, so a member that commits is led back with that code. What a
+//! client reads without a heartbeat counts only once a member goes on from there, so that a tool neither hides nor
+//! causes a miss. A pull of the C++ client is always a member's, because its pull consumer sends the first heartbeat
+//! after 30 s.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -3,6 +3,9 @@
 //! Offsets are *reused* after a lost tail, a forced election or a restore, also those of a deleted topic's end. A
 //! master cannot always tell that this has happened, so it marks the end of each queue whenever it may have. Above that
 //! mark, a client may bring only an offset that this log has given it. Without a loss, no client has any other.
+//!
+//! A mark ends after a day, or marks would pile up for abandoned groups. A clustering member that starts later asks for
+//! its position anyway.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! POP consumption: the broker hands out messages one batch at a time and keeps track of those that are not acknowledged.
 //!
 //! A [`Ledger`] is one group's state in one queue. The [`Book`] holds all ledgers and collects their changes as journal
-//! operations. [`Replay`] makes a book from the journal. docs/internals/pop.md explains the design.
+//! operations. [`Replay`] makes a book from the journal. docs/internals/delivery.md explains the design.
 
 pub(crate) mod apache;
 pub(crate) mod attempts;

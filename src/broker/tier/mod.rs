@@ -1,5 +1,5 @@
 //! The rules of object storage: which range of the log to upload next, what has expired, and which objects to delete.
-//! See docs/internals/tiering.md.
+//! See docs/internals/store.md.
 
 mod retention_policy;
 mod expiry;

@@ -1,4 +1,7 @@
 //! Parses a record of the timer topic, and builds the copy that is stored when it is due.
+//!
+//! A recall is a record that waits for the same second as its message. After a start, the timer delivers nothing while
+//! inherited records are unconfirmed, because they may be recalls.
 
 use std::borrow::Cow;
 

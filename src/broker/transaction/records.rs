@@ -1,4 +1,8 @@
 //! Reads and builds the contents of half messages and op records.
+//!
+//! An ordered transaction has its key in `TRAN_ORDER_KEY`, which the commit removes. Copies of its half message have
+//! the offset of the first one in `TRAN_TURN`. Its producer asks for its turn with an END_TRANSACTION that has
+//! `asksTurn=true` and no decision.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 

@@ -1,5 +1,9 @@
 //! Chooses who gets a back-check. The sender of a half message is most likely to know the outcome. Another member of
 //! its producer group may belong to another service, and roll back what it does not know.
+//!
+//! A half message has its sender's client id in `TRAN_SENDER`, which the commit removes. A remoting send before its
+//! connection's first heartbeat has none. Its back-checks wait for that heartbeat. If the connection is gone, they go
+//! to a member with the address and process id in the message's `UNIQ_KEY`, or else to one on its born host.
 
 use std::cmp::Reverse;
 use std::net::{Ipv4Addr, SocketAddr};

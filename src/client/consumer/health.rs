@@ -1,4 +1,7 @@
 //! Collects the failures of a consumer's rebalances, pulls and commits into its [`ConsumerStatus`].
+//!
+//! Each kind of work keeps its last failure, and the status is the gravest of them. So a queue's failure ends with its
+//! ownership.
 
 use parking_lot::Mutex;
 

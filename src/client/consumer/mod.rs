@@ -10,6 +10,10 @@
 //!
 //! A queue that is revoked and assigned again gets a new [`OwnedQueue`](owned::OwnedQueue). Late responses and listener
 //! calls hold the old one, which can no longer move an offset.
+//!
+//! Each task ends with the queue or the consumer that it serves. Flow control bounds what a pull loop fetches ahead,
+//! and so what waits for the workers. The actor's mailbox holds at most one `Rebalance`, and one `Moved` or `LockLost`
+//! for each queue.
 
 mod acquire;
 mod concurrent;

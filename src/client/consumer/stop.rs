@@ -1,4 +1,7 @@
 //! Shuts a consumer down, explicitly or when the application drops it.
+//!
+//! An explicit stop waits for running calls, and repeats failed commits for the rest of its grace. It returns the
+//! queues whose offset no broker has confirmed. A dropped consumer tries each commit once, and logs a warning.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

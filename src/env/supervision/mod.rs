@@ -2,6 +2,18 @@
 //!
 //! A server starts inside a scope of its own. Each task, actor and offloaded job inherits the scope of the code that starts
 //! it, so none has to be registered. The client library's tasks have no scope in an application.
+//!
+//! | a panic in | effect |
+//! | --- | --- |
+//! | an actor, an accept loop, or a task that outlives its request | The server stops. |
+//! | one connection, on any thread | It is closed. What its request has changed stays. |
+//! | an API operation, or a scrape of metrics | The response is 500. |
+//! | a task of openraft, which asserts on what peers send | It is logged. If Raft has ended, it starts again. |
+//! | a broker of a standby | That broker starts again. The server stops if no other copy runs. |
+//! | an offloaded job, a cold read or an fsync | The task that waits gets it; from an fsync, as an I/O error. |
+//!
+//! The process logs the reason, has 30 s to stop, and exits with code 70. A program that embeds a server learns the
+//! reason from `Embedded::failed`, and stops the server itself. In the simulator, every panic fails the run.
 
 mod actor;
 mod panic;

@@ -2,6 +2,9 @@
 //! them: a *detour*.
 //!
 //! A gRPC client has one connection for all replica groups, so it cannot work around a broken link by itself.
+//!
+//! A link with a send under way is reset when a detour begins, or when later sends take another link. That send could
+//! otherwise be stored behind them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! The rules of a standby, which copies every replica group of a cluster at a second site.
-//! docs/internals/standby.md is the guide.
+//! docs/internals/replication.md is the guide.
 
 pub(crate) mod freshness;
 pub(crate) mod held_offsets;

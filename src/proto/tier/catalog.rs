@@ -1,7 +1,7 @@
 //! The catalog: a store's list of its objects in the bucket. Replaying the changes in the topic `rmq_sys_tier` builds
 //! it.
 //!
-//! These types are a file format: see docs/internals/tiering.md before you change one.
+//! These types are a file format: see docs/internals/store.md before you change one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;

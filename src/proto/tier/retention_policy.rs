@@ -1,6 +1,6 @@
 //! The object that says who owns a store's objects, and how long messages stay. All replicas and restored copies read the same one.
 //!
-//! These types are a file format: see docs/internals/tiering.md before you change one.
+//! These types are a file format: see docs/internals/store.md before you change one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! The copies that have failed, and when each starts again. The standby's other copies go on meanwhile.
+//!
+//! The store's lock keeps the new broker out while any part of the old one has the store. While a broker starts or
+//! stops, the other copies learn of no election.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! `metaq up --standby`: runs a learner, a replica that is never elected, for every replica group of a cluster.
-//! docs/internals/standby.md is the guide.
+//! docs/internals/replication.md is the guide.
 
 mod copy;
 mod failed;

@@ -4,7 +4,7 @@
 //! All of it derives from the log. The log writer adds each lite topic's record to the in-memory [`table`], which also
 //! buffers the newest index entries. Once their records are confirmed, those entries move into immutable sorted files,
 //! called [runs](run). The table is then [saved](table_file) as of the log position at which the newest run ends.
-//! docs/internals/lite.md explains the design.
+//! docs/internals/store.md explains the design.
 
 mod ends;
 mod load;

@@ -1,5 +1,8 @@
 //! The index object of a log range that was uploaded to object storage. It has a head that lists its pages, pages for
 //! lookups by queue, and pages for lookups by log position. Each of these is one compressed block.
+//!
+//! The next offsets of a queue rise from index to index, so a binary search finds an offset. Nothing local grows with
+//! the messages in the bucket.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

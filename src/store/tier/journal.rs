@@ -4,6 +4,10 @@
 //! ```text
 //! | version 1 | catalog's id 8 | part 4 | parts 4 | bytes |    big-endian
 //! ```
+//!
+//! These records are stored even while sends are refused for lack of space, because only the next change lets retention
+//! delete a segment. For the same reason, a slave with a full disk goes on copying while the catalog holds its oldest
+//! segment.
 
 use std::net::SocketAddr;
 

@@ -2,7 +2,7 @@
 //! in the bucket), and reads of messages that are no longer on the local disk.
 //!
 //! Reading order: `block`, `index`, `pack`, `journal` and `follow`, then `read`; `backup` and `restore`.
-//! docs/internals/tiering.md has the design.
+//! docs/internals/store.md has the design.
 
 mod backup;
 mod block;

@@ -18,6 +18,10 @@
 //!
 //! Writeback of mapped writes starts piece by piece, so that an fsync has little left to do. The writer does all this
 //! itself, about 100 µs at a time.
+//!
+//! Before it starts a writeback, the writer removes those pages from its page table. The kernel would otherwise
+//! write-protect each page separately, and interrupt the other cores for it. The call can block if other processes have
+//! filled the device's queue, which the simulator does not model.
 
 use std::io;
 

@@ -9,6 +9,9 @@
 //!    all messages. If the slave does not respond, the master serves, and the slave later refuses to follow it.
 //! 3. Did consumer groups commit offsets at the slaves meanwhile? The master takes them over, so that the groups resume
 //!    where they were. RocketMQ's master does so only with `enableSlaveActingMaster`.
+//!
+//! For the second check, a SYNC_MASTER under ASYNC_FLUSH asks for the slaves' log ends instead. It may have
+//! acknowledged messages that they do not yet know to be confirmed.
 
 use std::time::Duration;
 

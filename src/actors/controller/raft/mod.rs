@@ -1,4 +1,5 @@
-//! Consensus among the controllers. Nothing outside this folder names openraft. docs/internals/controller.md is the guide.
+//! Consensus among the controllers. Nothing outside this folder names openraft.
+//! docs/internals/replication.md is the guide.
 
 mod channels;
 mod files;

@@ -1,4 +1,8 @@
 //! Finds the controllers that respond but store no new entries, and mends those that have lost some.
+//!
+//! Raft's heartbeats write nothing, so they do not show that a voter could take part in the next election. A leader
+//! that was elected after a voter's loss notices nothing. That voter then catches up like one that was down, and stores
+//! a later vote than any that it has lost.
 
 use std::time::Duration;
 

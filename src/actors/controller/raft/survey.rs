@@ -1,4 +1,7 @@
 //! Decides from the peers' responses when to bootstrap a Raft cluster, and detects misconfigured controllers.
+//!
+//! Empty controllers cannot be told apart by their ids. So host names have to be right at the first start, and when an
+//! empty controller joins. If all controllers of an outdated `--peers` lose their folders, they found a second cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,17 @@
 //! The relay: with automatic failover, a slave forwards clients' remoting requests to the master. See
-//! docs/internals/relay.md.
+//! docs/internals/replication.md.
 //!
 //! Clients keep a stale route for up to 30 s after an election, and the relay serves them meanwhile. Their connections
 //! stay open while the broker reopens its store.
+//!
+//! A new master serves each connection's last heartbeat first. But a client that connects anew may pull before its next
+//! heartbeat. If Java's client pulls by tags, it gets all tags, and compares them itself. For SQL filters and other
+//! languages, the master keeps each group's subscriptions for two minutes, and slaves copy them. Without one, the pull
+//! is refused until the heartbeat.
+//!
+//! A member that stops while another is the master goes on for a moment. Clients that understand `GO_AWAY` get it, and
+//! older ones are still relayed. Requests that are still held when their client disconnects are dropped, even one-way
+//! requests.
 
 mod connection;
 pub(super) mod held;

@@ -1,5 +1,9 @@
 //! Changes the set of lite topics that a consumer subscribes to. That can displace another member, and move the group's
 //! offsets.
+//!
+//! In an exclusive group, only PARTIAL_ADD displaces a member. A whole set takes no name that another member has. The
+//! broker with the client's connection drops a lost name from the set that it repeats, so the old subscriber cannot be
+//! the first at a new master.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

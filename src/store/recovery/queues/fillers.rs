@@ -1,4 +1,7 @@
 //! Writes placeholder entries (*fillers*) for the offsets of a consume queue that have no record in the log.
+//!
+//! A gap gets fillers only if the log between its two records has room for that many. Otherwise the later record's
+//! offset is taken for corrupt, and the record is left out.
 
 use std::io;
 
