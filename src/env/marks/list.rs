@@ -222,7 +222,7 @@ pub const MARKS: &[&str] = &[
     "a restore skipped a damaged object",
     "a restore kept the ends of queues that had left the local log",
     "a store with messages in a bucket was started without its URL",
-    // docs/operations.md
+    // docs/networking.md, docs/growing.md and docs/recovery.md
     "a NameServer's name came to stand for several",
     "a late goodbye was left out",
     "a silent broker expired",
@@ -277,7 +277,7 @@ pub const MARKS: &[&str] = &[
     "a simple consumer gave back the messages of a cancelled receive",
     // docs/reference/settings.md
     "a broker was told of a new lowest broker id",
-    // docs/replacing.md
+    // docs/growing.md, on draining and replacing
     "a slave copied a drain or its end",
     "a replacement found its unfinished plan",
     "the undo of a replacement was planned",

@@ -1,4 +1,4 @@
-"""docs/failover.md."""
+"""docs/failover.md, and the new disks and nodes of docs/growing.md."""
 
 import json
 
@@ -9,13 +9,13 @@ from .operator import GROUPS, Operator
 from .pages import steps
 from .procedure import Procedure, State
 
-PAGE = "failover.md"
+PAGE, NODES_PAGE = "failover.md", "growing.md"
 (SWITCH_OVER,) = steps(PAGE, "Switch-over", "metaq broker promote")
-(NEW_DISK,) = steps(PAGE, "A new disk", "sudo systemctl start")
+(NEW_DISK,) = steps(NODES_PAGE, "A new disk", "sudo systemctl start")
 MOVE = PREPARE_HOST, EXCHANGE_CONTROLLERS, FORGET, DROP_HOST = steps(
-    PAGE, "Another host", "metaq secure add", "metaq cluster controllers --add", "metaq broker forget", "sed"
+    NODES_PAGE, "Another host", "metaq secure add", "metaq cluster controllers --add", "metaq broker forget", "sed"
 )
-(RESTART,) = steps(PAGE, "Growing a single node", "scp")
+(RESTART,) = steps(NODES_PAGE, "Growing a single node", "scp")
 OFF_AND_ON = MANUAL, FAILOVER_OFF, FAILOVER_ON = steps(
     PAGE, "Turning failover off", "metaq broker manual", "echo", "sed"
 )

@@ -1,4 +1,4 @@
-"""docs/recovery.md, the backup of docs/operations.md, and the reference's recovery by hand."""
+"""docs/recovery.md."""
 
 import shutil
 import time
@@ -22,10 +22,8 @@ UNPACK, RECOVER, START_EMPTY, CHECK = steps(
 RESTORE, APPLY_USERS = steps(PAGE, "From the bucket", "sudo", "metaq cluster apply")
 (MOVE_ASIDE,) = steps(PAGE, "A node from before the recovery", "sudo mv")
 (REHEARSE,) = steps(PAGE, "A rehearsal", "metaq store recover")
-(ARCHIVE,) = steps("operations.md", "An archive of a node", "umask")
-BY_HAND = DELETE_CONTROLLER, PROMOTE = steps(
-    "reference/failover.md", "A recovery by hand", "sudo systemctl stop", "metaq broker promote"
-)
+(ARCHIVE,) = steps(PAGE, "An archive of a node", "umask")
+BY_HAND = DELETE_CONTROLLER, PROMOTE = steps(PAGE, "A recovery by hand", "sudo systemctl stop", "metaq broker promote")
 (ADD_HOST,) = steps("security.md", "A further host", "metaq secure add")
 
 FIRST, *OTHERS = NODES

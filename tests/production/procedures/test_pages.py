@@ -9,7 +9,7 @@ from .untested import NO_PROCEDURES, UNTESTED
 RUN = {*guide.SET_UP, *standby.START, *(step for procedure in PROCEDURES for step in procedure.steps)}
 TESTED = {(step.page, step.heading) for step in RUN}
 # On these pages, every code block is taken for a procedure.
-OPERATORS_PAGES = {step.page for step in RUN} - {"access-control.md", "reference/failover.md"}
+OPERATORS_PAGES = {step.page for step in RUN} - {"access-control.md"}
 
 
 def procedures_of_the_manual() -> set[tuple[str, str]]:

@@ -220,7 +220,7 @@ impl Disaster {
         ensure(parts.iter().all(|part| *part == parts[0]), WHOLE, format!("these parts are recovered: {parts:?}"))
     }
 
-    /// The steps of docs/reference/failover.md for controllers that have lost their files.
+    /// The steps of docs/recovery.md for controllers that have lost their files.
     async fn recover_by_hand(&mut self) -> Verdict {
         self.others().into_iter().for_each(|node| self.world.disk(node).wipe());
         let disk = self.world.disk(self.survivor);
