@@ -1,4 +1,4 @@
-# deploy/kubernetes.md has examples.
+# deploy/kubernetes.md has examples. Helm refuses an unknown or bad value, but only the nodes check `settings`, as they start.
 
 # A release's chart names its image here. For the chart of a clone, push the image to your registry, and name it.
 image:
@@ -9,7 +9,7 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# The number of replica groups. Each pod has a member of each. With 3, each pod has a master.
+# The number of replica groups, 26 at most. Each pod has a member of each. With 3, each pod has a master.
 groups: 1
 
 # Keys of broker.conf and namesrv.conf. A change restarts the pods, one at a time.
@@ -32,12 +32,14 @@ secure:
   # It has no default. true: require TLS and users. false: every pod of the cluster may read, send and delete.
   # enabled: true
   # Your Secret with ca.pem, cert.pem, key.pem, inner.json, admin.secret, and USER.secret for each user of `definition`.
-  # Empty: the chart makes the Secret RELEASE-secure.
+  # Empty: the chart makes the Secret RELEASE-secure. Its certificate is valid for ten years, and is issued again when the names change.
   secretName: ""
 
 # A Service for clients outside the cluster.
 outside:
   # The name or IPv4 address at which they reach it. Empty: no such Service.
+  # If you learn the load balancer's address only after the installation, point the name at it then, or upgrade with that address.
+  # The Service may hide clients' addresses, so rights that name addresses need `settings.proxyProtocolAddresses`.
   host: ""
   # LoadBalancer or NodePort.
   type: LoadBalancer
@@ -51,6 +53,7 @@ bucket:
   # Such as https://s3.example.com/bucket/prefix.
   url: ""
   # A Secret with the bucket's key in `s3.key`. It is mounted at /etc/metaq/bucket.
+  # For a role, set `serviceAccountName` and `settings` instead.
   secretName: ""
 
 # Only for `helm install`: restore the newest backup from the bucket, take the bucket over, and start only the first pod.
@@ -60,6 +63,7 @@ restoreSkipsOtherGroups: false
 
 # Topics, consumer groups and users, which a Job applies after each installation and upgrade. It deletes nothing.
 # Write them here as in the file of `metaq cluster apply`, or use `--set-file definition=FILE`.
+# Quote a name such as `NO` or `007`. A user's name has only letters, digits, `_`, `-` and `.`, and begins with none of the last two.
 definition:
 # What the Job does if the keys of an ordered topic would move to other queues: `refuse`, `pause` or `ignore`.
 movingKeys: refuse
@@ -67,7 +71,7 @@ movingKeys: refuse
 # `RollingUpdate` restarts the pods, one at a time. With `OnDelete`, a pod changes only when you delete it.
 updateStrategy: RollingUpdate
 
-# Needs the Prometheus Operator.
+# Needs the Prometheus Operator. It sets the job name `metaq`, which the alerts select.
 podMonitor:
   enabled: false
   # With `secure.enabled`: the user that Prometheus logs in as. List it in `definition`, with `Get` on `Cluster:*`.
@@ -75,7 +79,7 @@ podMonitor:
   # Those by which your Prometheus selects PodMonitors.
   labels: {}
 
-# Whether each pod has a machine and a zone of its own: `required` or `preferred`.
+# Whether each pod has a machine and a zone of its own: `required` or `preferred`. Required zones need Kubernetes 1.30.
 spread:
   machines: required
   zones: preferred

@@ -2,6 +2,7 @@
 An update stops the last pod at once, whatever the state of the others (Kubernetes' issue 96218). It stops each further
 pod only when the previous one is ready. So these Jobs let Helm go on only if the last pod may stop.
 Kubernetes 1.37 stops all old pods at once that have been ready for less than `minReadySeconds`, so they outwait that time.
+That comes with the feature gate MaxUnavailableStatefulSet. In 1.35.0 to 1.35.3 the gate stops no pod while any is unavailable (issue 137409).
 */}}
 
 {{- $mayStop := list "cluster" "may-stop" (printf "%s-2.%s" .Release.Name .Release.Name) "--wait=60s" }}

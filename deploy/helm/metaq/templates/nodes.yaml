@@ -12,7 +12,7 @@ spec:
   # No pod becomes ready alone. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   # A pod's previous IP address stays in DNS caches for 30 s. An update waits that long before it stops the next pod.
-  # may-stop.yaml has the same time.
+  # may-stop.yaml has the same time. Some releases before 1.34 ignore it for `Parallel` (Kubernetes' issue 119234).
   minReadySeconds: 35
   {{- if eq (print .Values.updateStrategy) "OnDelete" }}
   updateStrategy: {type: OnDelete, rollingUpdate: null}

@@ -168,8 +168,9 @@ async fn bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warning() {
 
 #[test]
 fn every_default_is_apaches_or_documented() {
-    let page = include_str!("../../../../docs/reference/apache-keys.md");
-    let (_, differences) = page.split_once("## Defaults that differ").unwrap();
+    let page = include_str!("../../../../docs/compatibility.md");
+    let (_, differences) = page.split_once("### Defaults that differ").unwrap();
+    let (differences, _) = differences.split_once("\n## ").unwrap();
     // These depend on the machine or on `-c`.
     let computed = ["brokerName", "brokerIP1", "brokerConfigPath", "configStorePath", "mappedFileSizeCommitLog"];
     for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {

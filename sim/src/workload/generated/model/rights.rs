@@ -1,5 +1,4 @@
-//! The model of access control, after docs/access-control.md and docs/reference/rights.md. It shares no code with the
-//! product.
+//! The model of access control, after docs/access-control.md. It shares no code with the product.
 
 use std::collections::BTreeSet;
 
