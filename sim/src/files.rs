@@ -82,6 +82,22 @@ pub fn kept_plans() -> anyhow::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
+/// The Rust files below a folder, sorted by path. Files of tests are left out.
+pub fn rust_files(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(folder).with_context(|| folder.display().to_string())? {
+        let path = entry?.path();
+        let name = path.to_string_lossy().into_owned();
+        if path.is_dir() {
+            paths.extend(rust_files(&path)?);
+        } else if name.ends_with(".rs") && !name.ends_with("tests.rs") {
+            paths.push(path);
+        }
+    }
+    paths.sort();
+    Ok(paths)
+}
+
 /// The CPU time of this process so far, in milliseconds, or 0 if `/proc` is not available.
 pub fn cpu_ms() -> u64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();

@@ -5,6 +5,8 @@
 mod console;
 #[path = "cli/audit.rs"]
 mod auditing;
+#[path = "cli/checkers.rs"]
+mod checkers;
 #[path = "cli/explain.rs"]
 mod explain;
 #[path = "cli/select.rs"]
@@ -128,6 +130,8 @@ enum Action {
     Select(Select),
     /// Makes runs twice, each in a process of its own, perhaps by another build, and compares all that they did.
     Audit(Audit),
+    /// Names the promises that runs check, each with the file of its checker.
+    Checkers,
     /// Names the kinds of faults and what each may cost.
     Faults,
     /// Names the operations of the generated workload, and what a plan needs for each.
@@ -216,6 +220,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Action::Sweep(sweep) => sweep.run(),
         Action::Select(select) => select.run(),
         Action::Audit(audit) => audit.run(),
+        Action::Checkers => checkers::list().map(|()| ExitCode::SUCCESS),
         Action::Rows => {
             for (name, needs) in sim::workload::generated::rows() {
                 println!("{}", format!("{name:<24} {needs}").trim_end());

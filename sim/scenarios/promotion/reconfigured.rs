@@ -26,6 +26,8 @@ use crate::well_known::GROUP;
 use crate::workload::Workload;
 use crate::world::{Verdict, World};
 
+const FOLLOW_NEWER: &str = "slaves follow a newer master at once";
+
 pub const STALE: Scenario = Scenario {
     name: "promotion_stale_settings",
     mark: "a promoted broker started with the settings of a slave",
@@ -148,7 +150,7 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
         }
         cluster.quorum().set_promoting(false);
         sometimes!("a master came back as a slave and was promoted");
-        acknowledges(&cluster, "slaves follow a newer master at once").await?;
+        acknowledges(&cluster, FOLLOW_NEWER).await?;
     }
     workload.finished().await;
     drop(watch);

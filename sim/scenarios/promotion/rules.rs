@@ -23,6 +23,8 @@ use crate::sometimes;
 use crate::well_known::{BROKER_PORT, GROUP, TOPIC};
 use crate::world::{NodeId, Verdict, World};
 
+const FOLLOWS_AGAIN: &str = "a slave whose promotion was refused follows again";
+
 pub const RULES: Scenario = Scenario {
     name: "promotion_rules",
     mark: "a promotion was refused for a slave that is away, and for one that has more",
@@ -80,7 +82,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let chosen = match random.below(4) {
         0 => {
             world.boot(master);
-            return acknowledges(&cluster, "a slave whose promotion was refused follows again").await;
+            return acknowledges(&cluster, FOLLOWS_AGAIN).await;
         }
         1 => behind,
         _ => ahead,

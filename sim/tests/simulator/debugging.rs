@@ -120,6 +120,16 @@ fn a_closed_pipe_is_success() {
 }
 
 #[test]
+fn the_list_of_checkers_has_promises_and_no_marks_or_steps() {
+    let list = sim(&["checkers"]);
+    assert!(list.contains("src/audit/checkers/kept.rs: acknowledged messages are kept\n"), "{list}");
+    assert!(list.contains(".rs: only force elects outside the rules\n"), "{list}");
+    for other in ["all workloads were judged", "a member may die", "the set shrinks"] {
+        assert!(!list.contains(other), "`{other}` is no checker");
+    }
+}
+
+#[test]
 fn a_sweep_gives_each_scenario_its_runs() {
     let timed = sim(&["sweep", "ping,client_expired", "--minutes", "0"]);
     assert_in_order(&timed, &["client_expired 1 0", "ping 1 0", "fewest runs of a scenario: 1", "2 passed, 0 failed"]);

@@ -14,6 +14,8 @@ use crate::plan::Plan;
 use crate::well_known::TOPIC;
 use crate::world::{NodeId, Verdict, World};
 
+const CATCH_UP: &str = "slaves catch up within seconds";
+
 /// On a LAN with fast disks, anything that waits for no timer happens within this time.
 pub(crate) const AT_ONCE: Duration = Duration::from_millis(200);
 /// The time within which a slave follows its master again. It retries a connection after a second, and queries the
@@ -38,7 +40,7 @@ pub(crate) async fn all_caught_up(cluster: &Cluster, limit: Duration) -> Verdict
         status.ha_connection_info.iter().map(|slave| slave.diff).collect::<Vec<_>>()
     };
     let what = "the number of bytes that each connected slave lacks";
-    becomes(cluster, ("slaves catch up within seconds", what), limit, vec![0; cluster.slaves.len()], behind).await
+    becomes(cluster, (CATCH_UP, what), limit, vec![0; cluster.slaves.len()], behind).await
 }
 
 /// Polls `look` until it gives `expected`. If it does not within `limit`, that is a violation of `checker`, whose
