@@ -28,6 +28,7 @@ mod ha_frames;
 mod http;
 mod index;
 mod index_bytes;
+mod manual;
 mod mem_disk;
 mod message;
 mod nameserver;
