@@ -1,5 +1,5 @@
 //! Exemptions: the violations that checkers tolerate after a fault, limited by replica group, message and time.
-//! docs/internals/promises.md lists all kinds.
+//! "Exemptions" in sim/README.md lists all kinds.
 
 mod clocks;
 mod corruption;

@@ -120,7 +120,7 @@ impl Row {
         );
     }
 
-    /// The result as a row of the Markdown table in docs/internals/benchmarks.md.
+    /// The result as a row of a Markdown table.
     pub(crate) fn to_table_row(&self) -> TableRow {
         let ratio = self.ratio[0];
         let (target, is_missed) = match self.metric.name() {

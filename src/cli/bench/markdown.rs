@@ -1,4 +1,4 @@
-//! Results as rows of a table in docs/performance.md or docs/internals/benchmarks.md.
+//! Results as rows of a Markdown table.
 
 use crate::cli::support::output::say;
 

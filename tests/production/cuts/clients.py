@@ -10,7 +10,7 @@ from ..load import CALL_ERRORS, JAVA_GRPC, JAVA_REMOTING, Load, Pair, body, star
 
 PAUSE_SECONDS = 15
 # These consumers can miss a closed connection, and wait for their call's time-out. The figures are their longest pauses
-# in "Pauses of foreign clients" of docs/performance.md. Python's consumer of the same topic shows that it is served.
+# in the case `silent-master`. Python's consumer of the same topic shows that it is served.
 CONSUMER_PAUSE_SECONDS = {JAVA_REMOTING: 39, JAVA_GRPC: 37}
 # The balancer needs so long to act on its checks. Progress before that proves nothing.
 REACTION_SECONDS = 3

@@ -1,6 +1,17 @@
 """The set-ups `peers` and `peers3`: closed loops on metaq, Kafka, NATS JetStream and Redis Streams.
 
 Each peer runs twice: with its defaults, and with an fsync before each response, as metaq does by default.
+Clients connect to the node that leads all queues. The servers' work is not quite the same:
+
+- With several sends in flight, a request to Kafka packs those for one partition up to 16 KiB, without lingering. Its
+  producer is not idempotent. The others get a request for each message, and ready requests share a write.
+- For a batch, Redis and NATS get 32 pipelined commands, and acknowledge each.
+- Only metaq indexes each message by a key. Redis also holds all messages in memory.
+- No pull acknowledges or commits. Kafka returns one stored batch of 32, where its own consumer would fetch up to 1 MiB.
+- Dirty pages are written between turns, so the turns of Kafka and NATS without fsync include little writing.
+
+On a virtual machine that returns free memory to its host, the first use of a page is costly. That can decide the rate
+of batches, so all servers are emptied before each of those rounds.
 """
 
 import shutil
@@ -31,7 +42,7 @@ FSYNC_SHARE = 0.25
 NOTES = """\
 metaq is ahead where a ratio of rates is above 1, or a ratio of times is below 1. CPU time and memory are those of all
 nodes; both of Kafka's columns have the same nodes. Where the generator uses nearly a whole core, it may limit the rate.
-The servers' work is not quite the same: see "Comparisons" in docs/internals/benchmarks.md."""
+The servers' work is not quite the same: see the top of tests/interop/harness/compare/peers.py."""
 
 # The turns of one load, by the server's name.
 Turns = dict[str, list[Turn]]

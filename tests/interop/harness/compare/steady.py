@@ -2,6 +2,9 @@
 
 Each make runs alone, since idle JVMs would lengthen the others' tails. The probe runs beside it, and shows the
 machine's drift.
+
+A closed loop hides a stall, since no send is due while one waits. Here messages are due at even intervals, on four
+connections with a queue each. Consumers wait at the server, and neither acknowledge nor commit.
 """
 
 import json
