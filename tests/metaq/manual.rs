@@ -11,7 +11,7 @@ const BUDGETS: &[(&str, usize)] = &[
     ("README.md", 900),
     ("README.zh-CN.md", 900),
     ("CONTRIBUTING.md", 1_900),
-    ("DESIGN.md", 3_600),
+    ("DESIGN.md", 2_700),
     ("SECURITY.md", 300),
     ("deploy/", 4_200),
     ("sim/README.md", 4_500),
