@@ -1,5 +1,7 @@
 //! Generates the pages in docs/reference, and tests that they are current.
 
+mod lists;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -25,6 +27,30 @@ fn the_command_reference_is_current() {
 #[test]
 fn the_settings_reference_is_current() {
     check("settings.md", include_str!("../../docs/reference/settings.md"), &crate::config::reference::page());
+}
+
+#[test]
+fn the_metrics_reference_is_current() {
+    check("metrics.md", include_str!("../../docs/reference/metrics.md"), &lists::metrics_page());
+}
+
+#[test]
+fn the_health_reference_is_current() {
+    check("health.md", include_str!("../../docs/reference/health.md"), &lists::health_page());
+}
+
+#[test]
+fn the_reference_of_causes_is_current() {
+    check("causes.md", include_str!("../../docs/reference/causes.md"), &lists::causes_page());
+}
+
+#[test]
+fn troubleshooting_covers_every_alert() {
+    let page = include_str!("../../docs/troubleshooting.md");
+    for rule in include_str!("../../deploy/prometheus/alerts.yml").split("- alert: ").skip(1) {
+        let alert = rule.lines().next().unwrap();
+        assert!(page.contains(&format!("`{alert}`")), "troubleshooting.md lacks {alert}");
+    }
 }
 
 /// Compares a page with the generated text, or writes it if [`VARIABLE`] is set.

@@ -53,6 +53,9 @@ pub(crate) fn report(tables: &Tables, group: &str, only: Option<&str>, report: &
 }
 
 /// The warnings of a master's health: one for retention, and one for the other causes.
+///
+/// Health warns if `retention has deleted unread messages`, or `consumer groups have missed messages`, until
+/// `metaq group missed` has redelivered or dismissed them.
 pub(crate) fn warnings(tables: &Tables) -> Vec<String> {
     let mut deleted = BTreeMap::new();
     let mut skipped = BTreeMap::new();

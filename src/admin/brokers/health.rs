@@ -1,4 +1,6 @@
 //! `metaq cluster health`: checks NameServers, controllers and brokers, and reports the findings for each.
+//!
+//! The doc comments' paragraphs that begin with "Health fails if" or "Health warns if" make up docs/reference/health.md.
 
 mod compare;
 mod differences;
@@ -156,6 +158,11 @@ impl Surveyed {
 ///
 /// NameServers and brokers are queried concurrently, and later steps skip those that have not responded. So an
 /// unresponsive host costs only one time-out.
+///
+/// Health fails if the NameServers belong to two clusters, or cannot list the replica groups or the controllers.
+///
+/// Health fails if fewer brokers are registered than `--expect-brokers` says. A broker that has stopped cleanly may get
+/// no other row.
 pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
     let silent = SilentBrokers::default();
     let (answers, mut surveyed) = join(cluster.admin.each_nameserver(), Surveyed::ask_at_once(cluster, &silent)).await;
@@ -276,6 +283,8 @@ fn running_nameservers(survey: &Survey, reach: &Reach) -> BTreeSet<String> {
 }
 
 /// Warns of each broker whose clock is far outside `asked`, the time span of the survey by this command's clock.
+///
+/// Health warns if a broker's clock differs from that of the command by more than 30 s.
 fn clock_rows(all: &[Broker], asked: Range<Millis>) -> Vec<HealthCheck> {
     let row = |broker: &Broker| {
         let time = broker.text(CLOCK)?.parse::<i64>().ok()?;
@@ -311,6 +320,10 @@ fn best_informed<'a>(answers: &'a Answers, controllers: Option<&Controllers>) ->
     known.rev().max_by_key(|info| (processes(info) > 0, Reverse(deposed(info)), processes(info)))
 }
 
+/// Health fails if a NameServer does not respond, or knows no broker. With failover, one that does not respond is only
+/// a warning while the controllers have a majority.
+///
+/// Health warns if the NameServers differ in their brokers.
 fn nameserver_rows(
     answers: &Answers,
     best: Option<&ClusterInfo>,

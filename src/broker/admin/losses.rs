@@ -131,6 +131,13 @@ impl Losses {
         self.counts().recent[loss as usize].sum(now)
     }
 
+    /// Health warns if `messages became dead letters` in the last ten minutes. A restart of the broker ends the
+    /// warning.
+    ///
+    /// Health warns if the broker has dropped messages in the last hour, unless it has restarted since. The row says
+    /// `one-way sends were refused`, `failed messages had no retry queue`, `unacknowledged messages are lost`,
+    /// `half messages are lost`, `delayed or timed messages are lost`, `replies did not reach their requesters` or
+    /// `corrupt parts of the log were skipped`.
     pub(crate) fn warnings(&self, now: Millis) -> Vec<String> {
         let counts = self.counts();
         let lost = Loss::ALL.into_iter().filter_map(|loss| loss.warning(&counts.recent[loss as usize], now));

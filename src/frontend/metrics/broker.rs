@@ -14,11 +14,15 @@ const PERMISSION: Name = ("rocketmq_broker_permission", "brokerPermission: 4 all
 const TOPICS: Name = ("rocketmq_topic_number", "Topics, with those of the system.");
 const GROUPS: Name = ("rocketmq_consumer_group_number", "Consumer groups, with those of the system.");
 const SIZES: Name = ("rocketmq_message_size", "Bytes of the records that producers sent.");
-const LATENCY: Name = ("rocketmq_rpc_latency", "Time that sends, pulls, receives and acks take, in ms.");
+const LATENCY: Name = (
+    "rocketmq_rpc_latency",
+    "Time that sends, pulls, receives and acks take, in ms. A receive includes its long poll.",
+);
 const COMMITS: Name = ("rocketmq_commit_messages_total", "Transactions committed.");
 const ROLLBACKS: Name = ("rocketmq_rollback_messages_total", "Transactions rolled back.");
 const HALVES: Name = ("rocketmq_half_messages", "Open transactions.");
-const TIMED: Name = ("rocketmq_timing_messages", "Messages that wait in the timer.");
+const TIMED: Name =
+    ("rocketmq_timing_messages", "Messages that wait in the timer, without those that have a delay level.");
 const TIMED_IN: Name = ("rocketmq_timer_enqueue_total", "Messages that the timer took in.");
 const TIMED_OUT: Name = ("rocketmq_timer_dequeue_total", "Messages that the timer delivered.");
 const LOG_SIZE: Name = ("rocketmq_storage_size", "Bytes of the commit log.");
@@ -27,10 +31,13 @@ const UNDISPATCHED: Name = ("rocketmq_storage_dispatch_behind_bytes", "Bytes of 
 const LOG_AGE: Name = ("rocketmq_storage_message_reserve_time", "Age of the oldest message, in ms.");
 const DISK: Name = ("metaq_disk_used_ratio", "Used share of the commit log's disk.");
 const DISK_FREE: Name = ("metaq_disk_free_bytes", "Free space of the commit log's disk.");
-const DISK_ENOUGH: Name =
-    ("metaq_disk_enough_bytes", "Free space from which no disk ratio applies; 0: they always do.");
+const DISK_ENOUGH: Name = (
+    "metaq_disk_enough_bytes",
+    "diskSpaceEnoughBytes: the free space from which no disk ratio applies. With 0, they always do.",
+);
 const FSYNCS: Name = ("metaq_fsync_seconds", "Duration of the commit log's fsyncs.");
-const FAILED_SENDS: Name = ("metaq_failed_messages_total", "Messages that the store did not take.");
+const FAILED_SENDS: Name =
+    ("metaq_failed_messages_total", "Messages that the store did not take, and one-way sends that were refused.");
 const SLAVE_LAG: Name = ("metaq_replication_lag_bytes", "Bytes of the log that a connected slave lacks.");
 const SLAVE_LAG_TIME: Name = ("metaq_replication_lag_seconds", "How long a connected slave has been behind.");
 const IN_SYNC: Name = ("metaq_slaves_in_sync", "Slaves that are in sync with this master.");
@@ -39,8 +46,8 @@ const POP_OPEN: Name = ("metaq_pop_open_messages", "Messages that POP consumers 
 const POP_OPEN_MAX: Name = ("metaq_pop_open_messages_limit", "popOpenMax; one group may have a tenth of it.");
 const POP_UNREPLICATED: Name =
     ("metaq_pop_unreplicated_total", "Records of receives and acks that were confirmed while too few slaves had them.");
-const USED: Name = ("metaq_budget_used", "What is used of a budget.");
-const LIMIT: Name = ("metaq_budget_limit", "The size of a budget.");
+const USED: Name = ("metaq_budget_used", "What is used of a bound, such as that of connections or topics, by budget.");
+const LIMIT: Name = ("metaq_budget_limit", "The size of a bound, by budget.");
 const REFUSALS: Name = ("metaq_budget_refusals_total", "Requests that did not fit a budget.");
 
 pub(super) fn add(report: &mut Report, backend: &Backend) {

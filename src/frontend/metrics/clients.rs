@@ -11,12 +11,21 @@ use crate::proto::body::ConsumeType;
 use crate::proto::message::{names, system};
 use crate::proto::remoting::version;
 
-const MESSAGES_IN: Name = ("rocketmq_messages_in_total", "Messages stored.");
+const MESSAGES_IN: Name = (
+    "rocketmq_messages_in_total",
+    "Messages stored, by topic. A delayed or transactional message counts when it is delivered to its topic.",
+);
 const BYTES_IN: Name = ("rocketmq_throughput_in_total", "Bytes of the stored records.");
-const MESSAGES_OUT: Name = ("rocketmq_messages_out_total", "Messages that consumers pulled or received.");
+const MESSAGES_OUT: Name = (
+    "rocketmq_messages_out_total",
+    "Messages that consumers pulled or received, by topic and group. Retry topics are left out.",
+);
 const BYTES_OUT: Name = ("rocketmq_throughput_out_total", "Bytes of the pulled records.");
-const DEAD_LETTERS: Name = ("rocketmq_send_to_dlq_messages_total", "Messages sent back to the dead-letter queue.");
-const LAG: Name = ("rocketmq_consumer_lag_messages", "Messages that the group has not committed.");
+const DEAD_LETTERS: Name = ("rocketmq_send_to_dlq_messages_total", "New dead letters, by topic and group.");
+const LAG: Name = (
+    "rocketmq_consumer_lag_messages",
+    "Messages that the group has not committed or acknowledged, by topic and group.",
+);
 const LAG_AGE: Name = ("rocketmq_consumer_lag_latency", "Age of the oldest uncommitted message, in ms.");
 const IN_FLIGHT: Name =
     ("rocketmq_consumer_inflight_messages", "Messages delivered and not committed or acknowledged.");
@@ -25,7 +34,10 @@ const READY_AGE: Name = ("rocketmq_consumer_queueing_latency", "Age of the oldes
 const FAILURES: Name =
     ("metaq_consumer_failures_total", "Messages that the group sent back, or that POP delivered again.");
 const RETRIES: Name = ("metaq_consumer_retry_waiting_messages", "Failed messages that wait for their next delivery.");
-const MISSED: Name = ("metaq_consumer_missed_messages", "Messages that the group was owed and never got.");
+const MISSED: Name = (
+    "metaq_consumer_missed_messages",
+    "Messages that the group was owed and never got, by cause, until they are redelivered or dismissed.",
+);
 const PAUSED: Name = ("metaq_consumer_paused", "1 for a group that is paused.");
 const RATE: Name = ("metaq_consumer_rate_limit", "Messages a second that the group may get from all brokers together.");
 const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");

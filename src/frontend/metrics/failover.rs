@@ -8,7 +8,10 @@ const EPOCH: Name = ("metaq_failover_epoch", "The epoch of the last election tha
 const MEMBER_ID: Name = ("metaq_failover_member_id", "This broker's id in its group; 0 until it has joined.");
 const MASTER: Name = ("metaq_failover_master", "1 while this broker is the elected master and takes sends.");
 const TRUSTED: Name = ("metaq_failover_trusted", "1 while this broker is in the in-sync set and not doubted.");
-const MEMBERS: Name = ("metaq_failover_members", "Members of the group, by their place in it.");
+const MEMBERS: Name = (
+    "metaq_failover_members",
+    "Members of the replica group, by state: trusted, doubted, outside the in-sync set, or learner.",
+);
 
 const MISSED: Name =
     ("metaq_failover_missed_changes", "Changes of topics, groups and users that this replica group lacks.");

@@ -7,12 +7,14 @@ use crate::broker::admin::losses::Loss;
 use crate::frontend::Backend;
 use crate::store::parked;
 
-const LOST: Name = ("metaq_lost_messages_total", "Messages that the broker has dropped.");
-const LOST_RECENTLY: Name = ("metaq_recently_lost_messages", "Dropped messages of which health warns, for an hour.");
+const LOST: Name = ("metaq_lost_messages_total", "Messages that the broker has dropped, by cause.");
+const LOST_RECENTLY: Name =
+    ("metaq_recently_lost_messages", "Dropped messages by cause, until an hour after the last one.");
 const GIVEN_UP: Name = ("metaq_given_up_messages_total", "Transactions given up.");
 const UNDECIDED: Name = ("metaq_given_up_transactions", "Transactions that were given up, and are undecided.");
 const OVERDUE: Name = ("metaq_overdue_transactions", "Transactions that are open after 15 back-checks.");
-const HELD: Name = ("metaq_retention_held", "1 if the disk is filling, and its oldest segment is kept for somebody.");
+const HELD: Name =
+    ("metaq_retention_held", "1 if the disk is filling, and unread or waiting messages hold its oldest segment.");
 const CORRUPT: Name = ("metaq_corrupt_records", "Corrupt records that no other broker has.");
 const QUARANTINED: Name = ("metaq_quarantined_files", "Truncated tails of the log in the folder parked.");
 

@@ -24,7 +24,8 @@ pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
 /// The labels whose values only a user with a login may see.
 const PRIVATE_LABELS: [&str; 3] = ["topic", "consumer_group", "user"];
 
-const DROPPED: Name = ("metaq_dropped_series", "Series left out of this response because their metric has too many.");
+const DROPPED: Name =
+    ("metaq_dropped_series", "Series left out of this response because their metric has more than 50,000.");
 
 /// Metrics that are also exported with a unit suffix. RocketMQ's manual and OTLP exporter use the bare names, and its
 /// Prometheus exporter appends the unit, so dashboards use either.

@@ -7,7 +7,10 @@ use crate::ops::admin::usage;
 /// Maximum number of users with series. Those who have sent the most are chosen.
 const USERS_MAX: usize = 100;
 
-const REQUESTS: Name = ("metaq_user_requests_total", "Requests of a user.");
+const REQUESTS: Name = (
+    "metaq_user_requests_total",
+    "Requests of a user, or without access control of an address. Only the top 100 senders have series.",
+);
 const SENT: Name = ("metaq_user_sent_bytes_total", "Bytes that count against a user's send rate.");
 const WAITED: Name = ("metaq_user_waited_seconds_total", "Time that a user's sends have waited for its rate.");
 const REFUSED: Name = ("metaq_user_refusals_total", "Sends and connections that a limit has refused.");

@@ -97,6 +97,35 @@ impl Status<'_> {
     }
 
     /// Checks every condition that a send has to pass, whatever its topic, and adds the background work that fails.
+    ///
+    /// Health fails if a broker refuses sends: it is fenced, a write or fsync has failed, its disk is full, or too few
+    /// replicas are in sync.
+    ///
+    /// Health fails if a broker cannot create the next log segment, save a file, extend the index, delete expired
+    /// files, or deliver delayed messages.
+    ///
+    /// Health fails if the bucket names another store as its owner.
+    ///
+    /// Health warns if other work with the bucket fails, or the bucket keeps expired messages for a group that nobody
+    /// uses.
+    ///
+    /// Health warns if a disk is filling, and unread messages hold its oldest segment.
+    ///
+    /// Health warns if a broker is drained, or has reached `halfMessagesMax`.
+    ///
+    /// Health warns if `transactions are undecided` after 15 back-checks, or `transactions were given up`, until each
+    /// is decided.
+    ///
+    /// Health warns if a group's members have different filters, so that messages wait.
+    ///
+    /// Health warns if a broker finds `corrupt records that no other broker has`, until they are repaired or expire.
+    ///
+    /// Health warns if a saved setting waits for a restart.
+    ///
+    /// Health warns if a certificate expires within three weeks, or lacks the host of a service address or an outside
+    /// address.
+    ///
+    /// Health warns if a right names addresses, and a load balancer hides those of clients.
     fn health(&self) -> Health {
         let Status { node, log, replication, half_messages, .. } = self;
         let settings = node.settings();
@@ -188,7 +217,10 @@ impl Status<'_> {
         health
     }
 
-    /// A hanging fsync is an error at a master whose sends wait for it. Any other slow fsync is a warning.
+    /// Health fails if an fsync has been running for 3 s, or for a lower `syncFlushTimeout`, at a master with
+    /// `SYNC_FLUSH`.
+    ///
+    /// Health warns if an fsync took over 3 s in the last ten minutes, or hangs at a slave or under `ASYNC_FLUSH`.
     fn add_slow_sync(&self, health: &mut Health) {
         let Status { node, log, .. } = self;
         let seconds = |ms: u64| ms as f64 / 1e3;

@@ -47,6 +47,8 @@ fn is_near(used: usize, max: usize) -> bool {
     used * 100 >= max.saturating_mul(NEARLY_FULL_PERCENT)
 }
 
+/// Health warns if a broker has reached 90 % of its bound on topics, groups, offsets or forwarding connections, or a
+/// user 90 % of a limit.
 pub(super) fn warnings(node: &Node, tables: &Tables) -> Vec<String> {
     let config = &node.settings().config;
     let topics = tables.topics().len();

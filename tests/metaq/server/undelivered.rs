@@ -102,7 +102,7 @@ async fn the_table_of_ways_agrees_with_the_alerts_the_metrics_and_the_reference(
         assert!(condition.contains(metric), "{alert} does not use {metric}");
         assert!(rule_tests.contains(&format!("- alertname: {alert}\n")), "no test makes {alert} fire");
         assert!(metrics.contains(&format!("\n{metric}{{")), "no broker exports {metric}");
-        assert!(reference.contains(&format!("`{}`", metric.split_once('_').unwrap().1)), "metrics.md lacks {metric}");
+        assert!(reference.contains(&format!("`{metric}`")), "metrics.md lacks {metric}");
         assert!(health.contains(&format!("`{warning}`")), "health.md lacks `{warning}`");
     }
 

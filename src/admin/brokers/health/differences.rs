@@ -49,6 +49,12 @@ struct Compared {
 }
 
 /// One warning for each broker and subject that differs.
+///
+/// Health warns if a slave differs from its master in settings, users or rights. Addresses, paths and roles are not
+/// compared.
+///
+/// Health warns if the masters of a cluster differ in users, secrets, rights, topics, consumer groups, or a setting
+/// that a promise depends on. A topic's numbers of queues may differ.
 pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
     // Compare only metaq's brokers, which alone report whether they are fenced. Apache's have other keys and defaults.
     let comparable: Vec<&Broker> = all.iter().filter(|broker| broker.text(FENCED).is_some()).collect();

@@ -13,6 +13,10 @@ use crate::proto::controller::{GroupReport, Twin};
 
 /// Each controller's address and finding, followed by the findings about all of them. Without a majority, a single
 /// finding.
+///
+/// Health fails if no controller leads a majority.
+///
+/// Health warns if a controller does not respond, is cut off from the leader, does not vote, or stores no new entries.
 pub fn of_controllers<'a>(all: &'a Controllers, reach: &'a Reach) -> Vec<(&'a str, Finding)> {
     if !all.have_majority() {
         return vec![("-", (State::Failed, without_majority(all, reach)))];
@@ -90,6 +94,11 @@ fn cut_off(controller: Option<&str>) -> Sentence {
 }
 
 /// The finding on whether this replica group has a master. `None` for a group that stays with manual promotion.
+///
+/// Health fails if a replica group with failover has no master, or fewer than `minInSyncReplicas` members of its
+/// in-sync set run.
+///
+/// Health warns if a replica group with a master waits for the controllers to adopt it.
 pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all: &[Broker]) -> Option<Finding> {
     let routed = all.iter().find(|broker| broker.name == name && broker.id == 0);
     let Some((group, _)) = controllers.managed(name) else {
@@ -160,6 +169,8 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
 }
 
 /// The finding for a second process that claims a member's address, and that the controllers keep out of the group.
+///
+/// Health warns if a second process claims a member's address.
 pub fn of_twin(twin: &Twin) -> Finding {
     let what = sentence!(
         "a second process on the machine {0} claims this address, and is kept out: stop it, or give it an address \
@@ -170,6 +181,8 @@ pub fn of_twin(twin: &Twin) -> Finding {
 }
 
 /// The warning about a registered slave's membership in its group, if there is a problem.
+///
+/// Health warns if a member is down, doubted or outside the in-sync set.
 pub fn of_slave(membership: &Membership, controller: Option<&str>) -> Option<Finding> {
     let what = match membership {
         Membership { is_alive: false, .. } => cut_off(controller),

@@ -44,6 +44,16 @@ impl From<State> for Cell {
 pub type Finding = (State, Sentence);
 
 /// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was queried.
+///
+/// Health fails if a registered broker does not respond. For a slave with failover, that is only a warning.
+///
+/// Health fails if a broker refuses the user for lack of a right. The table then says `unknown`, and JSON `denied`.
+///
+/// Health fails if a disk is 88 % full, and has less than 0.7 times `diskSpaceEnoughBytes` free.
+///
+/// Health warns if a disk is 75 % full, and has less than 1.25 times `diskSpaceEnoughBytes` free.
+///
+/// Health warns if a broker's index is 64 MiB behind its log.
 pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> (State, Vec<Sentence>) {
     let table = match &broker.state {
         Ok(table) => table,
@@ -92,6 +102,11 @@ fn is_spare(broker: &Broker) -> bool {
 
 /// The state of a broker that is in no route; `None` for one that was replaced and has stopped. `lost`: it vanished
 /// without unregistering.
+///
+/// Health fails if a master has vanished without unregistering, or runs and is not registered. `metaq cluster forget`
+/// removes one that is gone for good.
+///
+/// Health fails if two running brokers have the same `brokerName` and `brokerId`.
 pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Finding> {
     let holder = all.iter().find(|other| other.name == broker.name && other.id == broker.id);
     let role = if broker.id == 0 { sentence!("master") } else { sentence!("slave {0}", broker.id) };
@@ -127,6 +142,12 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
 }
 
 /// The replication problem of a master or a slave, if any.
+///
+/// Health fails if a slave without failover has no master, or does not copy its master's log.
+///
+/// Health fails if a slave refuses to follow its master's log.
+///
+/// Health warns if a slave is out of sync, or a slave that its master remembers is missing.
 fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Option<Finding> {
     if broker.id == 0 {
         let needed = broker.number("haNodesNeeded")?;
@@ -169,6 +190,7 @@ fn missing_slaves(master: &Broker, all: &[Broker]) -> Vec<Finding> {
     missing.map(|id| (State::Warning, sentence!("slave {0} is missing", id))).collect()
 }
 
+/// Health warns if a broker `has quarantined messages`, until the files in its store's folder `parked/` are removed.
 fn parked(broker: &Broker) -> Option<Finding> {
     broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
     Some((State::Warning, sentence!("has quarantined messages truncated from its log: see `metaq store parked`")))

@@ -23,6 +23,8 @@ type Entries = BTreeMap<String, String>;
 
 /// Warns of topics whose key queues differ. Errors are ignored, since a NameServer that does not respond has its own
 /// row.
+///
+/// Health warns if the NameServers differ in a topic's key queues.
 pub async fn find(cluster: &Cluster) -> Vec<HealthCheck> {
     let nameservers = cluster.admin.working_nameservers().await.unwrap_or_default();
     let asked = nameservers.iter().map(|address| cluster.admin.kv_pairs_at(address, ORDER_TOPIC_CONFIG));
@@ -40,7 +42,8 @@ pub async fn find(cluster: &Cluster) -> Vec<HealthCheck> {
     join_all(topics.into_iter().take(TOPICS_MAX).map(check)).await.into_iter().flatten().collect()
 }
 
-/// Fails for each broker name that has key queues, and that no NameServer knows. A known name that is down has its own row.
+/// Health fails if a topic has key queues at a broker that no NameServer knows. A known broker that is down has its own
+/// row.
 pub async fn at_unknown_brokers(cluster: &Cluster, known: &KnownGroups, all: &[Broker]) -> Vec<HealthCheck> {
     let lists = all.iter().filter(|broker| broker.id == 0).filter_map(|master| master.text(KEY_BROKERS));
     let named = lists.flat_map(|list| list.split(';')).filter_map(|pair| pair.split_once(':'));

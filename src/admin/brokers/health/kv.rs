@@ -13,6 +13,7 @@ use crate::proto::message::system::{ORDER_TOPIC_CONFIG, OWN_KV_PREFIX};
 /// How many namespaces are read, and how many keys are reported.
 const REPORTED_MAX: usize = 5;
 
+/// Health warns if the NameServers differ in a key of their KV config.
 pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     if responding.len() < 2 {
         return Vec::new();

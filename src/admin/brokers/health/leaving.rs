@@ -11,6 +11,9 @@ use crate::admin::brokers::retire::key_lists;
 use crate::admin::text::{Value, sentence, words};
 use crate::client::{Controllers, KnownGroups};
 
+/// Health fails if a retired replica group still has key queues.
+///
+/// Health warns if a `broker retire` or `cluster vacate` has ended halfway.
 pub async fn rows(cluster: &Cluster, known: &KnownGroups) -> Vec<HealthCheck> {
     let mut rows = of_retired(cluster, &known.retired).await;
     rows.extend(known.controllers.iter().filter(|all| all.have_majority()).flat_map(of_vacated));

@@ -9,7 +9,7 @@ use crate::client::Controllers;
 use crate::config::values;
 use crate::proto::controller::{Group, GroupReport};
 
-/// Warns if losing one more controller, or one host, would end the controllers' majority.
+/// Health warns if the loss of one more controller or host would end the controllers' majority.
 pub fn of_voters(all: &Controllers) -> Option<Sentence> {
     let (reached, missed): (Vec<_>, Vec<_>) = all.voters().partition(|voter| all.reaches(voter) == Some(true));
     let [reached, missed] = [reached, missed].map(|voters| Vec::from_iter(voters.iter().map(|it| it.address.as_str())));
@@ -59,7 +59,7 @@ pub fn of_peers<'a>(all: &Controllers, peers: &'a BTreeMap<String, String>) -> V
     warnings.collect()
 }
 
-/// Warns if a replica group with automatic failover and a master cannot afford to lose a member or a host.
+/// Health warns if the loss of one more member or host would stop the sends of a replica group with failover.
 pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     let candidates = group.members.iter().filter(|(_, member)| !member.learner);
     let (ready, others): (Vec<_>, Vec<_>) =
@@ -89,7 +89,7 @@ pub fn of_set(group: &Group, report: &GroupReport) -> Option<Sentence> {
     })
 }
 
-/// Warns if a master without failover, whose sends wait for slaves, has no slave to spare.
+/// Health warns if a master without failover has only as many slaves in sync as its sends wait for.
 pub fn of_sync_master(master: &Broker) -> Option<Sentence> {
     let needed = master.number("haNodesNeeded")?;
     let in_sync = master.number("haNodesInSync")?;

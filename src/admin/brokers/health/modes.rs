@@ -26,6 +26,8 @@ struct Modes<'a> {
 }
 
 /// One warning for each mode that not all masters of its topic have, with the command that sets it everywhere.
+///
+/// Health warns if the masters differ in a consumer group's consume mode.
 pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
     // Compare only metaq's brokers, which alone report whether they are fenced. RocketMQ 4 has no modes.
     let masters = Vec::from_iter(all.iter().filter(|broker| broker.id == 0 && broker.text(FENCED).is_some()));

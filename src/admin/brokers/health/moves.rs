@@ -15,6 +15,12 @@ use crate::env::Canary;
 const PAUSES_MAX: usize = 5;
 
 /// Reports the unfinished moves. `nameservers` are the NameServers that respond.
+///
+/// Health fails if a topic is paused for a change of its key queues.
+///
+/// Health warns if a `broker replace` is unfinished.
+///
+/// Health warns if a topic has write queues that get no keys, or that no consumer can read.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
     for (broker, line) in cluster.admin.unfinished_replacements(nameservers).await {

@@ -10,7 +10,7 @@ use crate::admin::text::sentence;
 use crate::config::properties;
 use crate::maps::CollectMap;
 
-/// Warns of each NameServer that differs from the first.
+/// Health warns if a NameServer's settings differ from those of the first.
 pub async fn find(cluster: &Cluster, responding: &[&str]) -> Vec<HealthCheck> {
     if responding.len() < 2 {
         return Vec::new();

@@ -8,6 +8,7 @@ use crate::admin::brokers::Broker;
 use crate::admin::text::{Value, sentence, words};
 use crate::proto::remoting::Reason;
 
+/// Health warns if only some replica groups have a change of the caller's own user.
 pub(super) fn row(cluster: &Cluster, all: &[Broker]) -> Option<HealthCheck> {
     let user = cluster.user()?;
     let masters = || all.iter().filter(|broker| broker.id == 0);

@@ -14,6 +14,9 @@ use crate::admin::text::{Sentence, Value, sentence};
 use crate::proto::body::peers::{PeerRefusal, PeerReport};
 
 /// One row for each of metaq's brokers that another server does not accept, or that does not accept that server.
+///
+/// Health fails if a broker cannot open a new connection to another server, because of a certificate or the inner
+/// secret.
 pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
     let row = |(broker, report): &(&Broker, PeerReport)| {
         let PeerRefusal { address, is_tls, why } = report.refusals.last()?;
@@ -34,6 +37,9 @@ pub fn refusals(reports: &Reports<'_>) -> Vec<HealthCheck> {
 }
 
 /// One row for each pair of hosts with a broken link between them.
+///
+/// Health warns if a network link that an election would need is cut: between two hosts, or from a load balancer to a
+/// host.
 pub fn links(broken_links: &BTreeSet<BrokenLink>, reports: &Reports<'_>, names: &HostNames) -> Vec<HealthCheck> {
     let mut ports = BTreeMap::<(&str, &str), BTreeSet<&str>>::new();
     let mut stalled = BTreeSet::<(&str, &str)>::new();

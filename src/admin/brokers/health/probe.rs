@@ -11,6 +11,9 @@ use crate::proto::body::peers::TEST_BYTES;
 use crate::proto::remoting::{Reason, response};
 
 /// One row for each replica group that is registered.
+///
+/// Health fails if `--probe` cannot send its message or read it back. The probe needs `Pub` and `Sub` on the system
+/// topic that has the replica group's name, and `Sub` on the consumer group `TOOLS_CONSUMER`.
 pub async fn probe(cluster: &Cluster) -> Vec<HealthCheck> {
     let brokers = cluster.admin.brokers().await.unwrap_or_default();
     join_all(brokers.iter().map(|broker| row(cluster, &broker.broker_name))).await

@@ -8,6 +8,10 @@ use crate::client::KnownGroups;
 
 /// Reports replica groups that are down or have pending changes. A group whose loss is already in the `reported` rows
 /// gets no second row for it.
+///
+/// Health fails if a replica group that is not retired has no registered broker.
+///
+/// Health warns if a replica group has missed a change, and has not caught up.
 pub fn rows(known: &KnownGroups, reported: &[HealthCheck]) -> Vec<HealthCheck> {
     let mut rows = Vec::new();
     for (name, listed) in &known.roster {

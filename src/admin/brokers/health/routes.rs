@@ -16,6 +16,10 @@ use crate::proto::body::TopicRouteData;
 use crate::proto::body::permission::{is_readable, is_writable};
 
 /// Reports read-only routes. `nameservers` are the NameServers that respond.
+///
+/// Health fails if the routes of all replica groups of a cluster are read-only, as after a drain of each.
+///
+/// Health warns if a NameServer has read-only routes to a writable broker.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], all: &[Broker]) -> Vec<HealthCheck> {
     let masters = all.iter().filter(|broker| broker.id == 0 && broker.state.is_ok());
     let ask = async |master| (master, closed_at(cluster, nameservers, master).await);

@@ -33,6 +33,13 @@ struct Service<'a> {
 }
 
 /// Checks each service address. `nameservers` are the NameServers that respond.
+///
+/// Health fails if a service address leads to another replica group or cluster.
+///
+/// Health fails if a service address does not respond, and the load balancer's checks do not arrive at that group's
+/// master either.
+///
+/// Health warns if a service address does not respond. Your machine may merely be unable to reach the load balancer.
 pub async fn find(cluster: &Cluster, nameservers: &[&str], survey: &Survey) -> Vec<HealthCheck> {
     let all = &survey.all;
     if cluster.env.canary(Canary::HealthSkipsServiceAddress) {

@@ -13,6 +13,9 @@ use crate::proto::standby::{StandbyLag, StandbyStatus};
 pub const KIND: &str = "standby";
 
 /// Findings about a cluster's standbys. They are warnings at worst, since a cluster serves clients without its standby.
+///
+/// Health warns if a standby is silent for 30 s, is a minute behind, has no whole copy, fails to copy, or has settings
+/// that promise less.
 pub fn of_cluster(known: &KnownGroups) -> Vec<HealthCheck> {
     let Some(all) = known.controllers.as_ref().filter(|all| all.have_majority()) else { return Vec::new() };
     let lags = &all.overview.standbys;
@@ -35,6 +38,9 @@ pub fn of_cluster(known: &KnownGroups) -> Vec<HealthCheck> {
 }
 
 /// Findings at the standby's own site. Here a standby that does not copy is a failure, since copying is its only job.
+///
+/// Health fails if you ask a standby directly, and it does not hear its cluster or has no whole copy that it keeps
+/// filling.
 pub fn of_own_site(status: &StandbyStatus) -> Vec<HealthCheck> {
     let contact = match &status.trouble {
         Some(trouble) => (State::Failed, sentence!("the standby does not hear its cluster: {0}", reported(trouble))),

@@ -9,6 +9,7 @@ use crate::client::UNFINISHED_COMMANDS;
 
 const ROWS_MAX: usize = 20;
 
+/// Health warns if a command was interrupted, and has left its note at the NameServers.
 pub async fn find(cluster: &Cluster, nameservers: &[&str]) -> Vec<HealthCheck> {
     let row = |(subject, value): (String, String)| {
         crate::sometimes!("health found an unfinished command");

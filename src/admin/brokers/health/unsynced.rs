@@ -48,7 +48,8 @@ async fn if_unsynced<'a>(cluster: &Cluster, broker: &'a Broker) -> Option<&'a Br
     (flush == ASYNC_FLUSH).then_some(broker)
 }
 
-/// An unfinished upgrade is a warning. Otherwise `ASYNC_FLUSH` is the operator's choice, and the row only states it.
+/// Health warns if a member runs with `ASYNC_FLUSH` during an upgrade that makes `SYNC_FLUSH` the default. Otherwise
+/// `ASYNC_FLUSH` is the operator's choice, and an `ok` row says that a power cut can lose acknowledged messages.
 pub(super) fn rows<'a>(unsynced: impl Iterator<Item = &'a Broker>, all: &[Broker]) -> Vec<HealthCheck> {
     let mut groups = BTreeMap::<&str, Vec<&Broker>>::new();
     for broker in unsynced {

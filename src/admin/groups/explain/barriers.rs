@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Finding;
-use super::case::{Case, NAMED_MAX, Queue, UNKNOWN, expiry, lag_of, queues_in, waiting_in};
+use super::case::{Case, NAMED_MAX, Queue, expiry, lag_of, queues_in, waiting_in};
+use super::{Cause, Finding};
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
 use crate::maps::CollectMap;
@@ -47,7 +47,7 @@ impl Case<'_> {
         let refused =
             sentence!("{0} refused its request from {1}, {2} ago.", broker, &refusal.address, Millis(refusal.age_ms));
         let what = sentence!("A consumer's user {0} lacks the right Sub on {1}.", user, &refusal.resource);
-        Some(Finding::new("missingRight", what, [refused].into_iter().chain(waiting_in(queues)), next))
+        Some(Finding::new(Cause::MissingRight, what, [refused].into_iter().chain(waiting_in(queues)), next))
     }
 
     pub(super) fn login_refused(&self, queues: &[Queue<'_>]) -> Option<Finding> {
@@ -74,7 +74,7 @@ impl Case<'_> {
         };
         let refused =
             sentence!("{0} refused its request from {1}, {2} ago.", broker, &login.address, Millis(login.age_ms));
-        Some(Finding::new("loginRefused", what, [why, refused], next))
+        Some(Finding::new(Cause::LoginRefused, what, [why, refused], next))
     }
 
     pub(super) fn bucket_fails(&self, queues: &[Queue<'_>]) -> Option<Finding> {
@@ -83,7 +83,7 @@ impl Case<'_> {
         let what = sentence!("The next messages are in the bucket of {0}, and reads from there fail.", broker);
         let evidence = topic.bucket_failure.iter().map(|why| sentence!("{0}", why)).chain(waiting_in(&waiting));
         Some(Finding::new(
-            "bucketFails",
+            Cause::BucketFails,
             what,
             evidence,
             sentence!("See the cause with {0}.", self.command("tier status")),
@@ -114,7 +114,7 @@ impl Case<'_> {
         };
         let closed = Vec::from_iter(queues.iter().filter(|queue| queue.topic.barrier.is_some()).copied());
         let next = sentence!("If that is not intended, change it with {0}.", self.command(&command));
-        Some(Finding::new("switchedOff", what, waiting_in(&closed), next))
+        Some(Finding::new(Cause::SwitchedOff, what, waiting_in(&closed), next))
     }
 
     pub(super) fn unreachable_queues(&self) -> Option<Finding> {
@@ -127,7 +127,7 @@ impl Case<'_> {
         );
         let command = self.command(&words!("topic update {} --read-queues N", topic));
         let next = sentence!("If that is not intended, change it with {0}.", command);
-        Some(Finding::new("switchedOff", what, [], next).in_topic(topic))
+        Some(Finding::new(Cause::SwitchedOff, what, [], next).in_topic(topic))
     }
 
     pub(super) fn no_member(&self, queues: &[Queue<'_>]) -> Finding {
@@ -137,7 +137,7 @@ impl Case<'_> {
             "Start its consumers, or read their logs if they run. If the group is obsolete, use {0}.",
             command
         );
-        Finding::new("noMember", what, waiting_in(queues).into_iter().chain(expiry(queues, 1.0)), next)
+        Finding::new(Cause::NoMember, what, waiting_in(queues).into_iter().chain(expiry(queues, 1.0)), next)
     }
 
     pub(super) fn never_seen(&self) -> Finding {
@@ -146,7 +146,7 @@ impl Case<'_> {
             "If its consumers run, check their topics with {0}: a client finds no broker until one of them exists.",
             self.command("topic list")
         );
-        Finding::new(UNKNOWN, what, [], next)
+        Finding::new(Cause::Unknown, what, [], next)
     }
 
     /// One finding for each broker that has waiting queues, but to which no member of the group is connected.
@@ -159,7 +159,7 @@ impl Case<'_> {
                 self.command("cluster list")
             );
             let evidence = waiting_in(&there).into_iter().chain(expiry(&there, 1.0));
-            Finding::new("noMember", sentence!("No member is connected to {0}.", broker), evidence, next)
+            Finding::new(Cause::NoMember, sentence!("No member is connected to {0}.", broker), evidence, next)
         };
         brokers.into_iter().take(NAMED_MAX).map(finding).collect()
     }
@@ -172,7 +172,7 @@ impl Case<'_> {
                 "Correct its name in the consumers, or create it with {0}.",
                 self.command(&(words!("topic create {}", topic) + kind))
             );
-            Finding::new("noTopic", what, [], next).in_topic(topic)
+            Finding::new(Cause::NoTopic, what, [], next).in_topic(topic)
         };
         self.missing_topics.iter().take(NAMED_MAX).map(finding).collect()
     }
@@ -188,7 +188,7 @@ impl Case<'_> {
         let what = sentence!("The members subscribe differently, so messages wait for a member that wants them.");
         let next =
             sentence!("Give all members the same topics and filters, or give each application a group of its own.");
-        (kinds.len() > 1).then(|| Finding::new("subscriptions", what, evidence, next))
+        (kinds.len() > 1).then(|| Finding::new(Cause::Subscriptions, what, evidence, next))
     }
 
     pub(super) fn same_client_id(&self) -> Option<Finding> {
@@ -197,7 +197,7 @@ impl Case<'_> {
             sentence!("Several processes have the client id {0}, so each of them consumes the same messages.", client);
         let evidence = addresses.iter().take(NAMED_MAX).map(|address| sentence!("One is connected from {0}.", address));
         let next = sentence!("Give each process an instance name of its own.");
-        Some(Finding { client: Some(client.clone()), ..Finding::new("sameClientId", what, evidence, next) })
+        Some(Finding { client: Some(client.clone()), ..Finding::new(Cause::SameClientId, what, evidence, next) })
     }
 
     pub(super) fn unmatched_filters(&self) -> Vec<Finding> {
@@ -228,7 +228,7 @@ impl Case<'_> {
             let next = sentence!(
                 "Write the tags exactly, with || between them. Then reset the group to get what it has passed."
             );
-            Finding::new("filterMatchesNothing", what, evidence, next)
+            Finding::new(Cause::FilterMatchesNothing, what, evidence, next)
         } else if tried >= UNMATCHED_MIN && parts.iter().all(|it| it.delivered == 0) {
             let what = sentence!(
                 "Cannot tell whether this is intended: the filter {0} has matched none of the last {1} of topic {2}.",
@@ -237,7 +237,7 @@ impl Case<'_> {
                 topic
             );
             Finding::new(
-                UNKNOWN,
+                Cause::Unknown,
                 what,
                 evidence,
                 sentence!("If the group should get some of them, correct its filter."),
@@ -273,7 +273,7 @@ impl Case<'_> {
             sentence!("It has {0} for the group.", Messages(stored))
         }];
         let next = sentence!("Check that the application receives or polls, and read its log.");
-        Some(Finding::new("neverRead", what, evidence, next).in_topic(&topic.topic))
+        Some(Finding::new(Cause::NeverRead, what, evidence, next).in_topic(&topic.topic))
     }
 
     /// Reports lite topics that have messages but no subscriber. This does not count as trouble: in a chat service some
@@ -290,7 +290,7 @@ impl Case<'_> {
             "They are delivered when a member subscribes to their names. See a name with {0}.",
             self.command(&words!("topic lite {} NAME", topic))
         );
-        Some(Finding::new(UNKNOWN, what, [], next).in_topic(topic))
+        Some(Finding::new(Cause::Unknown, what, [], next).in_topic(topic))
     }
 
     /// Topics with unread messages that no member subscribes to or reads.
@@ -310,7 +310,7 @@ impl Case<'_> {
             );
             let command = self.command(&words!("group forget {} {}", self.group, topic));
             let next = sentence!("If that is intended, drop the group's offsets there with {0}.", command);
-            (!is_read).then(|| Finding::new("leftTopic", what, waiting_in(&own), next).in_topic(topic))
+            (!is_read).then(|| Finding::new(Cause::LeftTopic, what, waiting_in(&own), next).in_topic(topic))
         };
         topics.into_iter().filter_map(finding).take(NAMED_MAX).collect()
     }

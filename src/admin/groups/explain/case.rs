@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Explanation, Finding};
+use super::{Cause, Explanation, Finding};
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{Sentence, Value, sentence};
 use crate::broker::lite::LiteGroup;
@@ -13,7 +13,6 @@ use crate::proto::message::names::is_retry_topic;
 
 /// The most members, queues or topics that one finding names.
 pub(super) const NAMED_MAX: usize = 5;
-pub(super) const UNKNOWN: &str = "unknown";
 pub(super) const TROUBLE: &str = "trouble";
 
 pub(super) struct Case<'a> {
@@ -118,9 +117,9 @@ impl<'a> Case<'a> {
         let group = self.group;
         let queues = self.queues();
         let findings = self.findings();
-        let state = match findings.iter().filter(|finding| finding.cause != UNKNOWN).count() {
+        let state = match findings.iter().filter(|finding| finding.cause != Cause::Unknown).count() {
             _ if findings.is_empty() => "ok",
-            0 => UNKNOWN,
+            0 => "unknown",
             _ => TROUBLE,
         };
         let lag = lag_of(&queues);
@@ -258,9 +257,14 @@ impl<'a> Case<'a> {
         found.extend(self.names_without_subscriber());
         found.extend(self.silent.iter().take(NAMED_MAX).map(|broker| {
             let what = sentence!("Cannot tell what waits at {0}: its master does not respond.", broker);
-            Finding::new(UNKNOWN, what, [], sentence!("See what is wrong with {0}.", self.command("cluster health")))
+            Finding::new(
+                Cause::Unknown,
+                what,
+                [],
+                sentence!("See what is wrong with {0}.", self.command("cluster health")),
+            )
         }));
-        found.sort_by_key(|finding| finding.cause == UNKNOWN);
+        found.sort_by_key(|finding| finding.cause == Cause::Unknown);
         found
     }
 }

@@ -1,7 +1,7 @@
 //! Finds that a consumer group is paused, or that its rate is the cause of its lag.
 
-use super::Finding;
 use super::case::{Case, Queue, expiry, lag_of, waiting_in};
+use super::{Cause, Finding};
 use crate::admin::groups::limit::not_paused_at;
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{sentence, words};
@@ -37,7 +37,7 @@ impl Case<'_> {
         };
         let running = running.iter().map(|broker| sentence!("It is not paused at {0}.", broker));
         let evidence = running.chain(waiting_in(queues)).chain(expiry(queues, 1.0));
-        Some(Finding::new("paused", what, evidence, next))
+        Some(Finding::new(Cause::Paused, what, evidence, next))
     }
 
     /// Whether a lagging queue is held back only by the rate limit. It is not if no member reads it, or if its member
@@ -72,6 +72,11 @@ impl Case<'_> {
         let ageing = if arriving > 0.0 { -gain / arriving } else { 0.0 };
         let evidence = [outlook].into_iter().chain(expiry(queues, ageing)).chain(waiting_in(held));
         let command = self.command(&words!("group update {} --rate N", self.group));
-        Some(Finding::new("rateLimit", what, evidence, sentence!("Change the limit with {0}; 0 ends it.", command)))
+        Some(Finding::new(
+            Cause::RateLimit,
+            what,
+            evidence,
+            sentence!("Change the limit with {0}; 0 ends it.", command),
+        ))
     }
 }

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Finding;
-use super::case::{Case, NAMED_MAX, Queue, UNKNOWN, expiry, waiting_in};
+use super::case::{Case, NAMED_MAX, Queue, expiry, waiting_in};
 use super::pace::hot_queue;
+use super::{Cause, Finding};
 use crate::admin::groups::skip::skip_line;
 use crate::admin::text::Value::{Members, Messages, Millis, Queues};
 use crate::admin::text::{Sentence, Value, sentence, words};
@@ -150,7 +150,7 @@ impl<'a> Case<'a> {
             "It hangs at another message, such as one that was skipped. Take a thread dump of that member, then restart it."
         );
         let finding =
-            Finding::new("orderedQueue", what, waiting_in(queues).into_iter().chain(expiry(queues, 1.0)), next);
+            Finding::new(Cause::OrderedQueue, what, waiting_in(queues).into_iter().chain(expiry(queues, 1.0)), next);
         Finding { offset: None, ..first.blamed_in(finding) }
     }
 
@@ -171,7 +171,7 @@ impl<'a> Case<'a> {
         ));
         let (cause, what, next) = match (first.at.is_ordered, &first.at.owner) {
             (true, _) => (
-                "orderedQueue",
+                Cause::OrderedQueue,
                 sentence!(
                     "The ordered queue {0} has waited for {1} behind the message at offset {2}.",
                     queue,
@@ -184,7 +184,7 @@ impl<'a> Case<'a> {
                 ),
             ),
             (false, Some(member)) => (
-                "stuckMember",
+                Cause::StuckMember,
                 sentence!("Member {0} has been stuck for {1} at offset {2} of {3}.", member, time, offset, queue),
                 sentence!(
                     "See the message with {0}. Take a thread dump of that member, then restart it.",
@@ -192,7 +192,7 @@ impl<'a> Case<'a> {
                 ),
             ),
             (false, None) => (
-                "stuckMember",
+                Cause::StuckMember,
                 sentence!(
                     "Members are connected, but for {0} none has finished the message at offset {1} of {2}.",
                     time,
@@ -246,7 +246,7 @@ impl<'a> Case<'a> {
         let next = sentence!(
             "A rebalance takes up to 20 seconds. If this lasts, give all members the same subscriptions and allocation strategy, and each its own client id."
         );
-        Finding::new("unownedQueues", what, waiting_in(unowned).into_iter().chain(expiry(unowned, 1.0)), next)
+        Finding::new(Cause::UnownedQueues, what, waiting_in(unowned).into_iter().chain(expiry(unowned, 1.0)), next)
     }
 
     /// Reports members that have no queue because the topic has too few. `all` are the queues of one topic.
@@ -272,7 +272,7 @@ impl<'a> Case<'a> {
             "Add queues with {0}. They spread new messages only, and move the keys of ordered ones.",
             command
         );
-        Some(Finding::new("idleMembers", what, evidence, next).in_topic(topic))
+        Some(Finding::new(Cause::IdleMembers, what, evidence, next).in_topic(topic))
     }
 
     fn unwatched(&self, queues: &[Queue<'_>]) -> Finding {
@@ -286,6 +286,6 @@ impl<'a> Case<'a> {
         );
         let next =
             sentence!("See whether it catches up with {0}.", self.command(&words!("group lag {} --watch", self.group)));
-        Finding::new(UNKNOWN, what, waiting_in(queues).into_iter().chain(owners), next)
+        Finding::new(Cause::Unknown, what, waiting_in(queues).into_iter().chain(owners), next)
     }
 }

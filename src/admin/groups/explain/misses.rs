@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Finding;
 use super::case::{Case, NAMED_MAX};
+use super::{Cause, Finding};
 use crate::admin::text::Value::Messages;
 use crate::admin::text::{Sentence, Value, sentence, words};
 use crate::admin::topics::shrink::restore_queues_command;
@@ -61,7 +61,7 @@ impl<'a> Case<'a> {
                 self.group_missed()
             )
         };
-        Finding::new("switchedOff", what, places(recorded), next).in_topic(&progress.topic)
+        Finding::new(Cause::SwitchedOff, what, places(recorded), next).in_topic(&progress.topic)
     }
 
     fn deleted_unread(&self) -> Option<Finding> {
@@ -92,7 +92,7 @@ impl<'a> Case<'a> {
         } else {
             sentence!("Consume sooner, or keep messages longer. A full disk deletes early: see {0}.", stats)
         };
-        Some(Finding::new("deletedUnread", what, evidence.chain(of_lite), next).in_topic(topic))
+        Some(Finding::new(Cause::DeletedUnread, what, evidence.chain(of_lite), next).in_topic(topic))
     }
 
     fn passed_over(&self) -> Option<Finding> {
@@ -120,7 +120,7 @@ impl<'a> Case<'a> {
             let reset = self.command(&words!("group reset {} {} --to TIME", self.group, topic));
             sentence!("If the group needs them, take it back with {0}.", reset)
         };
-        Some(Finding::new("passedOver", what, evidence, next).in_topic(topic))
+        Some(Finding::new(Cause::PassedOver, what, evidence, next).in_topic(topic))
     }
 
     fn refused_send_backs(&self) -> Option<Finding> {
@@ -133,7 +133,7 @@ impl<'a> Case<'a> {
     /// The finding `missed` for these counts; `None` if `counts` is empty.
     fn missed(&self, counts: &Counts<'_>, what: Sentence) -> Option<Finding> {
         let (topic, _) = counts.keys().next()?;
-        Some(Finding::new("missed", what, places(counts), self.redeliver_or_dismiss()).in_topic(topic))
+        Some(Finding::new(Cause::Missed, what, places(counts), self.redeliver_or_dismiss()).in_topic(topic))
     }
 
     fn redeliver_or_dismiss(&self) -> Sentence {

@@ -4,6 +4,7 @@
 
 mod barriers;
 mod case;
+mod cause;
 pub(super) mod heads;
 mod limits;
 mod members;
@@ -25,6 +26,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::case::Case;
+pub use self::cause::Cause;
 use super::is_known;
 use crate::admin::record::Cell;
 use crate::admin::text::{Sentence, seconds};
@@ -75,11 +77,9 @@ record! {
     /// One cause. It names a member and a message where one of them is at fault.
     #[derive(Default)]
     Finding, "none";
-    /// `missingRight`, `loginRefused`, `switchedOff`, `paused`, `rateLimit`, `bucketFails`, `noMember`, `noTopic`, `subscriptions`, `sameClientId`,
-    /// `mixedMembers`, `filterMatchesNothing`, `neverRead`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`, `idleMembers`,
-    /// `slowConsumers`, `leftTopic`, `unorderedFifo`, `noRetries`, `deletedUnread`, `passedOver`, `missed`,
-    /// `deadLetters`, `retries`, `dropsFailures` or `unknown`.
-    cause: &'static str, "CAUSE";
+    /// A name such as `noMember` or `stuckMember`. docs/reference/causes.md lists all.
+    #[schemars(with = "String")]
+    cause: Cause, "CAUSE";
     what: String, "WHAT";
     evidence: Vec<String>, "EVIDENCE";
     next: String, "NEXT";
@@ -108,12 +108,7 @@ impl From<Sentences> for Cell {
 }
 
 impl Finding {
-    fn new(
-        cause: &'static str,
-        what: Sentence,
-        evidence: impl IntoIterator<Item = Sentence>,
-        next: Sentence,
-    ) -> Finding {
+    fn new(cause: Cause, what: Sentence, evidence: impl IntoIterator<Item = Sentence>, next: Sentence) -> Finding {
         let evidence = Vec::from_iter(evidence);
         Finding {
             cause,

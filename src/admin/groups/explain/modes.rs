@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Finding;
-use super::case::{Case, NAMED_MAX, UNKNOWN};
+use super::case::{Case, NAMED_MAX};
+use super::{Cause, Finding};
 use crate::admin::text::{sentence, words};
 use crate::proto::body::reports::TopicProgress;
 use crate::proto::body::{ConsumeType, ConsumerConnection, MessageModel};
@@ -23,7 +23,12 @@ impl Case<'_> {
             let skips = sentence!(
                 "A member skips what a new queue has when it first reads it, and what a removed queue still has."
             );
-            found.push(Finding::new(UNKNOWN, what, [skips], sentence!("Look at each member's own log and metrics.")));
+            found.push(Finding::new(
+                Cause::Unknown,
+                what,
+                [skips],
+                sentence!("Look at each member's own log and metrics."),
+            ));
         }
         found
     }
@@ -43,7 +48,7 @@ impl Case<'_> {
             )
         };
         let next = sentence!("If that is not intended, change it with {0}.", self.command(&command));
-        Some(Finding::new("switchedOff", what, [], next))
+        Some(Finding::new(Cause::SwitchedOff, what, [], next))
     }
 
     pub(super) fn mixed_members(&self) -> Option<Finding> {
@@ -58,7 +63,7 @@ impl Case<'_> {
         let next = sentence!(
             "They take over when the last pulling member has left. Finish the move to one kind of client, or give each kind its own group."
         );
-        Some(Finding::new("mixedMembers", what, pulling.chain(receiving), next).in_topic(&mixed.topic))
+        Some(Finding::new(Cause::MixedMembers, what, pulling.chain(receiving), next).in_topic(&mixed.topic))
     }
 
     /// A few of the members that may be Java's remoting push consumer in POP mode.
@@ -86,7 +91,7 @@ impl Case<'_> {
         );
         let command = self.command(&words!("group update {} --retries 0", self.group));
         let next = sentence!("Raise its maxReconsumeTimes to 1 or more. To have no retries, use {0}.", command);
-        Some(Finding { client: Some(client.to_owned()), ..Finding::new("noRetries", what, [], next) })
+        Some(Finding { client: Some(client.to_owned()), ..Finding::new(Cause::NoRetries, what, [], next) })
     }
 
     /// Warns of a defect of the C++ client 1.x. Brokers cannot see when it occurs, so this goes by the client's
@@ -102,7 +107,7 @@ impl Case<'_> {
             client.as_str()
         );
         let next = sentence!("Retry within the listener, or move to another client.");
-        Some(Finding { client: Some(client.clone()), ..Finding::new("dropsFailures", what, [], next) })
+        Some(Finding { client: Some(client.clone()), ..Finding::new(Cause::DropsFailures, what, [], next) })
     }
 
     /// Reports a FIFO topic that is consumed out of order. A remoting POP consumer requests ordering itself, so the
@@ -121,6 +126,6 @@ impl Case<'_> {
         );
         let command = self.command(&words!("group update {} --orderly true", self.group));
         let next = sentence!("If their order matters, use {0} and restart the consumers.", command);
-        Some(Finding::new("unorderedFifo", what, [], next).in_topic(topic))
+        Some(Finding::new(Cause::UnorderedFifo, what, [], next).in_topic(topic))
     }
 }

@@ -1,7 +1,7 @@
 //! Finds messages that left the lag without being consumed: dead-lettered, or waiting for a retry.
 
-use super::Finding;
 use super::case::Case;
+use super::{Cause, Finding};
 use crate::admin::text::Value::{Messages, Millis};
 use crate::admin::text::{Sentence, sentence, words};
 use crate::proto::body::reports::{GroupReport, LATELY_MS};
@@ -18,7 +18,7 @@ impl Case<'_> {
             "See the messages with {0}. Unless they were skipped, the consumers' logs have the error.",
             self.command(&words!("dlq show {}", self.group))
         );
-        (letters > 0).then(|| Finding::new("deadLetters", what, self.failures(), next))
+        (letters > 0).then(|| Finding::new(Cause::DeadLetters, what, self.failures(), next))
     }
 
     pub(super) fn retries(&self) -> Option<Finding> {
@@ -31,7 +31,7 @@ impl Case<'_> {
         let has_retries =
             self.reports.iter().any(|(_, report)| report.config.as_ref().is_none_or(|it| it.retry_max_times > 0));
         let is_pulled = self.queues().iter().any(|queue| !queue.at.is_shared);
-        (waiting > 0 && (has_retries || is_pulled)).then(|| Finding::new("retries", what, self.failures(), next))
+        (waiting > 0 && (has_retries || is_pulled)).then(|| Finding::new(Cause::Retries, what, self.failures(), next))
     }
 
     fn sum(&self, count: fn(&GroupReport) -> Option<i64>) -> i64 {

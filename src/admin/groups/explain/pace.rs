@@ -1,7 +1,7 @@
 //! Finds consumers that make progress but are too slow, and hot queues.
 
-use super::Finding;
-use super::case::{Case, Queue, UNKNOWN, expiry, lag_of, waiting_in};
+use super::case::{Case, Queue, expiry, lag_of, waiting_in};
+use super::{Cause, Finding};
 use crate::admin::text::Value::{Messages, Millis, Rate};
 use crate::admin::text::{Sentence, sentence};
 
@@ -14,7 +14,7 @@ impl Case<'_> {
     pub(super) fn slow(&self, queues: &[Queue<'_>]) -> Finding {
         let Some(trend) = Trend::of(queues) else {
             let what = sentence!("Cannot tell yet: the group is behind, and its members have only just begun.");
-            return Finding::new(UNKNOWN, what, waiting_in(queues), sentence!("Ask again in a few seconds."));
+            return Finding::new(Cause::Unknown, what, waiting_in(queues), sentence!("Ask again in a few seconds."));
         };
         let (what, next) = match trend.catches_up_in_ms() {
             Some(millis) => (
@@ -30,7 +30,7 @@ impl Case<'_> {
                 sentence!("Add members or threads, or make the listener faster."),
             ),
         };
-        Finding::new("slowConsumers", what, trend.evidence(queues).into_iter().chain(waiting_in(queues)), next)
+        Finding::new(Cause::SlowConsumers, what, trend.evidence(queues).into_iter().chain(waiting_in(queues)), next)
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) fn hot_queue(hot: &Queue<'_>, all: &[Queue<'_>]) -> Option<Finding> {
     let evidence = [hot.waiting()].into_iter().chain(Trend::of(one).into_iter().flat_map(|trend| trend.evidence(one)));
     let next =
         sentence!("Spread the producers' keys more evenly. More members do not help a queue that one member reads.");
-    Some(hot.blamed_in(Finding::new("hotQueue", what, evidence, next)))
+    Some(hot.blamed_in(Finding::new(Cause::HotQueue, what, evidence, next)))
 }
 
 /// The arrival rate, consumption rate and lag of some queues. All three include messages that a filter leaves out.

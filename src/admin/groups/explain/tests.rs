@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use super::Explanation;
 use super::case::Case;
+use super::{Cause, Explanation};
 use crate::env::Millis;
 use crate::proto::body::misses::{Miss, MissCause, QueueMisses};
 use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
@@ -62,7 +62,7 @@ fn explain_with(queues: Vec<QueueProgress>, silent: &[String], inputs: Inputs) -
     case.explain()
 }
 
-fn causes(queues: Vec<QueueProgress>) -> Vec<&'static str> {
+fn causes(queues: Vec<QueueProgress>) -> Vec<Cause> {
     explain(queues, &[]).findings.iter().map(|finding| finding.cause).collect()
 }
 
@@ -80,15 +80,15 @@ fn a_rate_is_the_cause_only_while_it_holds_requests_and_hides_no_stuck_member() 
     let waiting = QueueProgress { pulled: 100, still_ms: Some(60_000), idle_ms: Some(60_000), ..behind(0) };
     let stuck = QueueProgress { pulled: 300, ..waiting.clone() };
     for (attributes, held_by_rate_ms, queue, cause) in [
-        ("rate=5", Some(10), behind(0), "rateLimit"),
-        ("rate=5", Some(10), waiting.clone(), "rateLimit"),
-        ("rate=5", Some(10), stuck, "stuckMember"),
-        ("rate=5", Some(10), QueueProgress { pulled: 101, ..waiting.clone() }, "rateLimit"),
-        ("rate=5", Some(10), QueueProgress { pulled: 101, is_shared: true, ..waiting.clone() }, "stuckMember"),
-        ("rate=5", Some(10), QueueProgress { owner: None, ..behind(0) }, "unownedQueues"),
-        ("rate=500", Some(9_000), behind(0), "slowConsumers"),
-        ("", Some(10), behind(0), "slowConsumers"),
-        ("paused=true,rate=5", Some(10), waiting, "paused"),
+        ("rate=5", Some(10), behind(0), Cause::RateLimit),
+        ("rate=5", Some(10), waiting.clone(), Cause::RateLimit),
+        ("rate=5", Some(10), stuck, Cause::StuckMember),
+        ("rate=5", Some(10), QueueProgress { pulled: 101, ..waiting.clone() }, Cause::RateLimit),
+        ("rate=5", Some(10), QueueProgress { pulled: 101, is_shared: true, ..waiting.clone() }, Cause::StuckMember),
+        ("rate=5", Some(10), QueueProgress { owner: None, ..behind(0) }, Cause::UnownedQueues),
+        ("rate=500", Some(9_000), behind(0), Cause::SlowConsumers),
+        ("", Some(10), behind(0), Cause::SlowConsumers),
+        ("paused=true,rate=5", Some(10), waiting, Cause::Paused),
     ] {
         let explained = explain_with(vec![queue], &[], Inputs { attributes, held_by_rate_ms, ..Inputs::default() });
         assert_eq!(Vec::from_iter(explained.findings.iter().map(|it| it.cause)), [cause], "{attributes}");
@@ -100,20 +100,20 @@ fn a_fresh_lag_and_a_queue_that_was_only_idle_are_no_trouble() {
     let fresh = QueueProgress { oldest_ms: Some(31), still_ms: Some(HOUR_MS), ..behind(0) };
     assert_eq!(explain(vec![fresh], &[]).summary, "Group g has a lag of 600 messages; the oldest is 31 ms old.");
     let beside_a_retry = QueueProgress { is_shared: true, is_oldest_retried: true, unread_ms: Some(5), ..behind(0) };
-    assert_eq!(causes(vec![beside_a_retry]), [""; 0]);
+    assert_eq!(causes(vec![beside_a_retry]), [Cause::Unknown; 0]);
 }
 
 #[test]
 fn no_member_is_blamed_for_a_removed_queue() {
     assert!(causes(vec![QueueProgress { is_stranded: true, ..stalled(0) }]).is_empty());
-    assert_eq!(causes(vec![stalled(0)]), ["stuckMember"]);
+    assert_eq!(causes(vec![stalled(0)]), [Cause::StuckMember]);
 }
 
 #[test]
 fn a_slow_member_is_no_hot_queue() {
     let done = QueueProgress { committed: 700, oldest_ms: None, ..behind(1) };
-    assert_eq!(causes(vec![behind(0), done.clone()]), ["slowConsumers"]);
-    assert_eq!(causes(vec![behind(0), QueueProgress { in_per_second: Some(1.0), ..done }]), ["hotQueue"]);
+    assert_eq!(causes(vec![behind(0), done.clone()]), [Cause::SlowConsumers]);
+    assert_eq!(causes(vec![behind(0), QueueProgress { in_per_second: Some(1.0), ..done }]), [Cause::HotQueue]);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn stalled(queue: i32) -> QueueProgress {
 
 /// The cause of the first finding, if consumer `a` reports this running info. `cache` has the JSON fields of its cache
 /// for queue 0, and `rates` those of its consume rates. It also has 500 messages of queue 1 in its cache.
-fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &str) -> &'static str {
+fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &str) -> Cause {
     let queue = |id| format!(r#"{{"brokerName":"b","queueId":{id},"topic":"T"}}"#);
     let answer = format!(
         r#"{{"mqTable":{{{}:{{{cache}}},{}:{{"cachedMsgCount":500,"lastPullTimestamp":100000}}}},"statusTable":{{"T":{{{rates}}}}},
@@ -150,23 +150,23 @@ fn first_cause(queues: Vec<QueueProgress>, threads: u32, cache: &str, rates: &st
 
 #[test]
 fn a_member_that_takes_its_queues_in_turn_is_slow_and_one_that_goes_on_without_a_message_is_stuck() {
-    assert_eq!(causes(vec![stalled(0), behind(1)]), ["slowConsumers"]);
-    assert_eq!(causes(vec![stalled(0), stalled(1)]), ["stuckMember"]);
+    assert_eq!(causes(vec![stalled(0), behind(1)]), [Cause::SlowConsumers]);
+    assert_eq!(causes(vec![stalled(0), stalled(1)]), [Cause::StuckMember]);
     let busy = || vec![stalled(0), behind(1)];
     assert!(explain(busy(), &[]).findings[0].evidence[0].contains("20.0 messages arrive and 5.0"));
-    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#, ""), "slowConsumers");
-    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":9,"cachedMsgMinOffset":100"#, ""), "stuckMember");
+    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#, ""), Cause::SlowConsumers);
+    assert_eq!(first_cause(busy(), 20, r#""cachedMsgCount":9,"cachedMsgMinOffset":100"#, ""), Cause::StuckMember);
 }
 
 #[test]
 fn an_ordered_queue_is_held_up_only_by_a_listener_that_fails_or_hangs() {
     let busy = || [stalled(0), behind(1)].map(|queue| QueueProgress { is_ordered: true, ..queue }).to_vec();
     let waiting = r#""cachedMsgCount":500,"cachedMsgMinOffset":100"#;
-    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeOKTPS":1.6"#), "slowConsumers");
-    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeFailedTPS":1.0"#), "orderedQueue");
-    assert_eq!(first_cause(busy(), 20, waiting, r#""consumeOKTPS":1.6"#), "orderedQueue");
+    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeOKTPS":1.6"#), Cause::SlowConsumers);
+    assert_eq!(first_cause(busy(), 1, waiting, r#""consumeFailedTPS":1.0"#), Cause::OrderedQueue);
+    assert_eq!(first_cause(busy(), 20, waiting, r#""consumeOKTPS":1.6"#), Cause::OrderedQueue);
     let hanging = r#""transactionMsgCount":1,"transactionMsgMinOffset":100,"lastConsumeTimestamp":50000"#;
-    assert_eq!(first_cause(busy(), 1, hanging, ""), "orderedQueue");
+    assert_eq!(first_cause(busy(), 1, hanging, ""), Cause::OrderedQueue);
 }
 
 #[test]
@@ -189,9 +189,11 @@ fn a_message_that_a_hanging_orderly_listener_has_not_got_is_not_blamed() {
 
 #[test]
 fn a_pop_member_is_slow_while_it_acknowledges_what_it_got_as_long_ago() {
-    for (acknowledged_ms, delivered_ms, cause) in
-        [(1_000, 55_000, "slowConsumers"), (1_000, 1_200, "stuckMember"), (45_000, 55_000, "stuckMember")]
-    {
+    for (acknowledged_ms, delivered_ms, cause) in [
+        (1_000, 55_000, Cause::SlowConsumers),
+        (1_000, 1_200, Cause::StuckMember),
+        (45_000, 55_000, Cause::StuckMember),
+    ] {
         let finishing = [("a".to_owned(), Finishing { acknowledged_ms, delivered_ms })].into();
         let queues = [stalled(0), behind(1)].map(|queue| QueueProgress { is_shared: true, ..queue }).to_vec();
         assert_eq!(explain_with(queues, &[], Inputs { finishing, ..Inputs::default() }).findings[0].cause, cause);
@@ -203,7 +205,7 @@ fn messages_that_were_passed_over_are_summed_over_the_masters() {
     let report = |messages| GroupReport { passed_over: [("T".to_owned(), messages)].into(), ..GroupReport::default() };
     let reports = [("a".to_owned(), report(3)), ("b".to_owned(), report(4))];
     let findings = Case::new("g", &reports, &[], 30_000, &str::to_owned).explain().findings;
-    let passed = findings.iter().find(|finding| finding.cause == "passedOver").unwrap();
+    let passed = findings.iter().find(|finding| finding.cause == Cause::PassedOver).unwrap();
     assert_eq!(passed.what, "The group has passed over 7 messages sent after it began.");
     assert_eq!(passed.evidence[1], "Passed over in topic T at b: 4 messages.");
 }
@@ -215,7 +217,7 @@ fn every_cause_of_a_miss_gives_one_finding_that_names_the_command() {
         let missed = Some(vec![QueueMisses { topic: "T".to_owned(), queue: 0, misses: vec![miss] }]);
         let reports = [("a".to_owned(), GroupReport { missed, ..GroupReport::default() })];
         let explanation = Case::new("g", &reports, &[], 30_000, &str::to_owned).explain();
-        let found = Vec::from_iter(explanation.findings.iter().filter(|finding| finding.cause != "unknown"));
+        let found = Vec::from_iter(explanation.findings.iter().filter(|finding| finding.cause != Cause::Unknown));
         assert_eq!((explanation.state, found.len()), ("trouble", 1), "{cause:?}");
         assert!(found[0].what.contains("7 messages") && found[0].next.contains("group missed g"), "{found:?}");
     }

@@ -1,4 +1,4 @@
-"""The groups, their members, and the causes that docs/reference/lag.md promises for each."""
+"""The groups, their members, and the causes that docs/reference/causes.md promises for each."""
 
 from dataclasses import dataclass
 
