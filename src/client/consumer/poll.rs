@@ -161,6 +161,8 @@ impl PullConsumerBuilder {
     pub fn auto_commit(mut self, commits: bool) -> Self {
         if commits {
             self.setup.given.insert("auto_commit");
+        } else if self.setup.group.is_some() {
+            self.setup.given.insert("auto_commit(false)");
         }
         self.setup.settings.auto_commit = commits;
         self

@@ -133,6 +133,8 @@ impl Setup {
             ("allocation", self.broadcasting, "a consumer that broadcasts"),
             ("allocation", self.assigned.is_some(), "a consumer with assigned queues"),
             ("auto_commit", self.group.is_none(), "a reader without a group"),
+            // It has no call that commits.
+            ("auto_commit(false)", matches!(handler, Handler::Scheduled(_)), "a scheduled consumer"),
             ("flow_control", matches!(handler, Handler::Scheduled(_)), "a scheduled consumer"),
         ];
         match rules.into_iter().find(|(option, is_unused, _)| *is_unused && self.given.contains(option)) {

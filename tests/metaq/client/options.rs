@@ -117,6 +117,8 @@ async fn an_option_that_a_consumer_would_ignore_is_refused() {
     assert_names("auto_commit", client.reader().auto_commit(true).start().await.err());
     let scheduled = pull(&client).flow_control(1, 1024).scheduled(|_, _| async { NextPull::After(MS) });
     assert_names("flow_control", scheduled.await.err());
+    let scheduled = pull(&client).auto_commit(false).scheduled(|_, _| async { NextPull::After(MS) });
+    assert_names("auto_commit(false)", scheduled.await.err());
 }
 
 /// A broker with one queue of `Orders` that answers sends as told, and a client for it.
