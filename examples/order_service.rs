@@ -231,13 +231,19 @@ mod tests {
     }
 
     fn expect_one_receipt_each(world: &mut World) {
-        // A receipt that is only delivered again has the same offset.
-        let offsets: Arc<Mutex<BTreeMap<String, BTreeSet<i64>>>> = Arc::default();
+        // A receipt that is only delivered again has the same queue and offset.
+        type Places = BTreeSet<(i32, i64)>;
+        let offsets: Arc<Mutex<BTreeMap<String, Places>>> = Arc::default();
         world.service("mail", offsets.clone(), async |client, offsets| {
             let builder =
                 client.push_consumer("example-mail").subscribe(RECEIPTS, "*").consume_from(ConsumeFrom::First);
             let note = move |receipt: Arc<Received>| {
-                offsets.lock().unwrap().entry(receipt.message_id()).or_default().insert(receipt.offset);
+                offsets
+                    .lock()
+                    .unwrap()
+                    .entry(receipt.message_id())
+                    .or_default()
+                    .insert((receipt.queue.queue_id, receipt.offset));
                 async { Action::Done }
             };
             let _mail = builder.concurrently(note).await?;

@@ -164,9 +164,14 @@ impl Triggers {
             let fault = armed.fault.clone();
             *over_at = (*over_at).max(event.at + delay + fault.lasts());
             let here = event.node;
+            let is_at_step = matches!(armed.trigger.event, Moment::Step(_));
             world.later(delay, move |world| {
                 if !world.has_branched() {
                     crate::sometimes!("a fault struck at the event that it was aimed at");
+                    // The run's last checks judge the names in all other faults.
+                    if is_at_step && let Err(violation) = crate::faults::role::names_machines(&fault, world, &[]) {
+                        world.violated_too(violation);
+                    }
                     fault.apply_at(world, here);
                 }
             });

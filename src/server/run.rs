@@ -260,7 +260,8 @@ impl Run {
             if replication.group.get().nodes_needed > 1 {
                 replication.save_needed().await;
             }
-            if tables.take_over_groups(&log.store, may_reuse, false) {
+            // A backup or a slave's copy may have a failed message, and lack its retry.
+            if tables.take_over_groups(&log.store, may_reuse, is_copy) {
                 // A broker starts on a full disk too, and the periodic save tries again.
                 let _ = tables.apply(vec![Effect::PersistOffsets]).await;
             }

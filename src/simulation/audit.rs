@@ -106,7 +106,10 @@ impl Snapshot {
         for recorded in &self.0 {
             for entry in &recorded.entries {
                 match entry {
-                    Entry::Event(at_us, Event::Consumed(group, ..)) => {
+                    Entry::Event(
+                        at_us,
+                        Event::Consumed(group, ..) | Event::HandedBack(group, _) | Event::GivenUp(group, _),
+                    ) => {
                         let last = consumed_at.entry(group).or_default();
                         *last = (*last).max(recorded.zero_us + *at_us as i64);
                     }

@@ -70,7 +70,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     whole.try_for_each(|node| stores::is_sound(world, plan, node))
 }
 
-/// Faults that wait for a scenario's step may have its own names for machines, so its script checks those.
+/// Faults that wait for a scenario's step may have its own names for machines, so they are checked when they strike.
 fn faults_named_machines(world: &World, plan: &Plan) -> Verdict {
     let planned = plan.roster().all();
     let unscripted = plan.faults.iter().filter(|timed| !timed.waits_for_step()).map(|timed| &timed.fault);

@@ -126,6 +126,7 @@ impl Setup {
 
     fn refuse_unused_options(&self, handler: &Handler) -> Result<(), Error> {
         let is_concurrent = matches!(handler, Handler::Concurrent(_));
+        let is_scheduled = matches!(handler, Handler::Scheduled(_));
         let rules = [
             ("suspend", is_concurrent, "a concurrent consumer"),
             ("max_reconsume_times", is_concurrent && self.broadcasting, "a concurrent consumer that broadcasts"),
@@ -134,8 +135,8 @@ impl Setup {
             ("allocation", self.assigned.is_some(), "a consumer with assigned queues"),
             ("auto_commit", self.group.is_none(), "a reader without a group"),
             // It has no call that commits.
-            ("auto_commit(false)", matches!(handler, Handler::Scheduled(_)), "a scheduled consumer"),
-            ("flow_control", matches!(handler, Handler::Scheduled(_)), "a scheduled consumer"),
+            ("auto_commit(false)", is_scheduled && !self.settings.auto_commit, "a scheduled consumer"),
+            ("flow_control", is_scheduled, "a scheduled consumer"),
         ];
         match rules.into_iter().find(|(option, is_unused, _)| *is_unused && self.given.contains(option)) {
             Some((option, _, consumer)) => Err(Error::Invalid(format!("`{option}` is of no use to {consumer}"))),

@@ -596,6 +596,24 @@ async fn an_old_start_holds_if_the_offsets_are_only_a_copy() {
     assert_eq!(position(&broker).await, 0);
 }
 
+#[tokio::test]
+async fn a_master_on_a_copy_leads_a_running_consumer_back_to_what_its_group_had_committed() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    send(&client, 0..5).await;
+    client.join_as(push("cg"), 1).await;
+    client.get(commit_offset("cg", 2)).await;
+
+    let broker = broker.restarted_after(async |_, root| {
+        let file = root.join("config/consumerOffset.json");
+        std::fs::write(file, r#"{"isCopy":true,"offsetTable":{"Orders@cg":{0:2}}}"#).unwrap();
+    });
+    let broker = broker.await;
+    let client = broker.client().await;
+    client.join_as(push("cg"), 1).await;
+    assert_eq!(served_at(&client, "cg", 5).await, 2, "it may have sent 2 to 4 back, and the copy lacks their retries");
+}
+
 #[test]
 fn version_9_opens_with_its_starts_and_idle_times() {
     let folder = crate::released::unpack("9/starts.tar.gz");

@@ -258,7 +258,9 @@ impl PromotionArguments {
     fn is_first_after_recovery(&self) -> bool {
         let Some(group) = self.node.member().and_then(|member| member.group()) else { return false };
         let last = self.replication.ha.epochs().up_to(self.log.store.end()).last_epoch();
-        group.recovered_at.is_some() && last < Some(group.unsure_epoch)
+        // A restore from the bucket names the former group, but no time.
+        let is_recovered = group.recovered_at.is_some() || !group.former_ids.is_empty();
+        is_recovered && last < Some(group.unsure_epoch)
     }
 
     /// Begins a new epoch and raises the tables' state version, so that this broker outranks the old master in both.

@@ -252,7 +252,9 @@ mod tests {
             bootstrap(&leader, &nodes[..1]).boxed_local().await;
             leader.go_on_founding().boxed_local().await;
             until(async || leader.roster().listed().len() == 3).await;
-            survey_once(&leader).await;
+            for _ in 0..3 {
+                survey_once(&leader).await;
+            }
             assert!(!is_listed(&leader, 2));
 
             leader.site.founding().founders.clear();
