@@ -343,8 +343,6 @@ pub enum Canary {
     PopFifoTrustsClock,
     /// A message that is due for its dead letter counts as lost while it is not confirmed.
     PopUnconfirmedIsLost,
-    /// A promoted slave keeps the offsets of a topic that its log shows to be deleted and made again.
-    OldTopicsOffsetsKept,
     /// One slave's report confirms a byte for the whole in-sync set.
     AnySlaveConfirms,
     /// A slave that joins the in-sync set counts only from the controllers' response on.
@@ -423,8 +421,6 @@ pub enum Canary {
     MarkedUserServed,
     /// Routes omit the key queues of an ordered topic.
     KeysFollowLiveBrokers,
-    /// A broker that gets a topic later gives the topic's groups no offsets.
-    LateQueuesUnseeded,
     /// A master is moved although the two hosts' numbers of masters differ by only one.
     MastersNeverSettle,
     /// `broker replace` gives consumer groups no offsets at the new broker.

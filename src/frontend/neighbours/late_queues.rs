@@ -87,10 +87,7 @@ async fn seed_from_all(rules: &mut LateQueues, parts: &Parts) -> Result<()> {
     let env = &parts.node.env;
     let mut outcome = Ok(());
     for (name, listed) in survey::others(parts).await? {
-        if rules.has_responded(&name)
-            || env.canary(Canary::LateQueuesUnseeded)
-            || env.canary(Canary::MoveSeedsNoOffsets)
-        {
+        if rules.has_responded(&name) || env.canary(Canary::MoveSeedsNoOffsets) {
             continue;
         }
         match seed_from(rules, parts, &listed).await {

@@ -22,7 +22,7 @@ use crate::store::checkpoint::CheckpointFile;
 use crate::store::commit_log::CommitLog;
 use crate::store::consume_queue::{CQ_UNIT_SIZE, QueueFiles};
 use crate::store::damage::CorruptRecords;
-use crate::store::deleted_topics::{DeletedTopics, Ends};
+use crate::store::deleted_topics::DeletedTopics;
 use crate::store::dispatcher::Dispatcher;
 use crate::store::error::OpenError;
 use crate::store::fetched::Fetched;
@@ -105,11 +105,12 @@ async fn recover(env: &Env, options: StoreOptions, owner: LogOwner, mut locks: L
     let files_max = if env.buggify(BuggifySite::FewOpenQueueFiles) { 2 } else { options.open_queue_files_max };
     let files = QueueFiles::new(Arc::clone(&env.disk), options.root.clone(), options.queue_file_size, files_max);
     let (old_ends_file, old_ends) = OldEndsFile::open(env, &options.root)?;
-    let queues = Queues::new(usize::MAX, old_ends);
-    let deleted = match env.canary(Canary::ReviveDeletedTopics) {
-        true => Ends::default(),
-        false => deleted_topics.ends().clone(),
+    // Either table alone hides the records of a deleted topic, so the planted bug forgets both.
+    let (old_ends, deleted) = match env.canary(Canary::ReviveDeletedTopics) {
+        true => Default::default(),
+        false => (old_ends, deleted_topics.ends().clone()),
     };
+    let queues = Queues::new(usize::MAX, old_ends);
     let mut recovery = Recovery { env, options: &options, owner, exit, checkpoint, segments, files, queues, deleted };
     let recovered = match recovery.run(table).await? {
         // The queue files hold less than the saved table claims, so recover again from the whole log.

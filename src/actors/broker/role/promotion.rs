@@ -228,10 +228,8 @@ impl PromotionArguments {
         let store = &self.log.store;
         // These topics were deleted and created again. With its old offset, a group would skip their first messages.
         for topic in store.take_topics_begun_anew().await {
-            if !self.node.env.canary(Canary::OldTopicsOffsetsKept) {
-                crate::sometimes!("a promoted slave forgot the offsets of a deleted topic");
-                self.tables.offsets().remove_topic(&topic);
-            }
+            crate::sometimes!("a promoted slave forgot the offsets of a deleted topic");
+            self.tables.offsets().remove_topic(&topic);
         }
         let lowered = self.tables.offsets().lower_to_ends(|topic, id| store.stored_end(topic, id));
         for lowered in &lowered {
