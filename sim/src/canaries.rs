@@ -219,7 +219,7 @@ pub const ALL: &[Planted] = &[
         &["slaves have their master's tables", "what was deleted does not come back"],
     ),
     row(Canary::DeadMemberStays, "members", &["members are who is there"]),
-    row(Canary::ReviveDeletedTopics, "deleted_topic", &[model::SHOWN]),
+    row(Canary::ReviveDeletedTopics, "deleted_topic", &[model::SHOWN, model::UNCHANGED]),
     row(Canary::SlaveOffsetTrusted, "replication_master_lost", &[ON_QUORUM, KEPT, EARLY, DENSE]),
     row(Canary::AbsentSlaveCounts, "replication_master_lost", &[ON_QUORUM, KEPT, EARLY, DENSE]),
     row(Canary::AcknowledgeBeforeSlaves, "replication_master_lost", &[ON_QUORUM, KEPT, EARLY, DENSE]),
