@@ -21,13 +21,13 @@ pub fn select(measured: &[Measured], former: &List) -> List {
     selection.add_kept_plans(&all);
     selection.cover_scenarios(&all);
     selection.cover_marks(&all);
-    selection.add_further_seeds(&all, BUDGET * unit_ms(measured));
+    selection.add_further_seeds(&all, BUDGET * unit_ms(measured.iter().map(|it| (&it.run, it.cpu_ms))));
     List(selection.entries.into_values().collect())
 }
 
-fn unit_ms(measured: &[Measured]) -> u64 {
-    let first_runs = measured.iter().filter(|it| matches!(it.run, Run::Seed(_, 0)));
-    let mut costs = Vec::from_iter(first_runs.map(|it| it.cpu_ms));
+fn unit_ms<'a>(runs: impl Iterator<Item = (&'a Run, u64)>) -> u64 {
+    let first_runs = runs.filter(|(run, _)| matches!(run, Run::Seed(_, 0)));
+    let mut costs = Vec::from_iter(first_runs.map(|(_, cpu_ms)| cpu_ms));
     costs.sort_unstable();
     costs.get(costs.len() / 2).copied().unwrap_or(0)
 }
@@ -152,8 +152,9 @@ mod tests {
 
     const UNIT: u64 = 100;
     const DEAR: u64 = UNIT * BUDGET;
-    /// The time limit of a quick run in the optimized build.
-    const QUICK_MS_MAX: u64 = 500;
+    /// The time limit of a quick run, as a multiple of the median cost of a scenario's first seed. The machine that has
+    /// written the list does not change it.
+    const QUICK_UNITS_MAX: u64 = 7;
 
     fn seed(scenario: &str, seed: u64, cpu_ms: u64) -> Measured {
         let marks = [scenarios::find(scenario).unwrap().mark.to_owned()].into();
@@ -210,8 +211,10 @@ mod tests {
 
     #[test]
     fn no_quick_run_exceeds_the_time_limit() {
-        for entry in List::read().unwrap().0 {
-            assert!(entry.tier == Tier::Long || entry.cpu_ms <= QUICK_MS_MAX, "{entry:?}");
+        let entries = List::read().unwrap().0;
+        let limit_ms = QUICK_UNITS_MAX * unit_ms(entries.iter().map(|it| (&it.run, it.cpu_ms)));
+        for entry in entries {
+            assert!(entry.tier == Tier::Long || entry.cpu_ms <= limit_ms, "{entry:?}");
         }
     }
 }
