@@ -52,8 +52,10 @@ pub(super) struct Transaction {
 }
 
 impl Transaction {
+    /// The highest number of a back-check so far. A repeated send begins to count anew.
     fn count(&self) -> u32 {
-        self.checks.last().map_or(0, |(_, count)| *count)
+        let mut counts = self.checks.iter().map(|(_, count)| *count);
+        if self.was_resent { counts.next_back() } else { counts.max() }.unwrap_or(0)
     }
 }
 
@@ -93,8 +95,9 @@ impl Account {
             Record::Check { message, offset, count, send } => {
                 let transaction = self.undecided(message, "a back-check")?;
                 let before = transaction.count();
-                // A back-check that could not be sent is repeated under its number.
-                let least = if transaction.was_resent { 0 } else { before };
+                // A back-check that could not be sent does not count, although its copy is written. It is repeated under its
+                // number, and a copy that is only moved meanwhile has the number before.
+                let least = if transaction.was_resent { 0 } else { before.saturating_sub(1) };
                 if count > checks_max || !(least..=before + 1).contains(&count) {
                     let finding = format!("{message} has back-check {count} after {before}, at most {checks_max}");
                     return Err(Violation::new(COUNTED, finding));
@@ -221,12 +224,15 @@ mod tests {
 
     #[test]
     fn a_transaction_ends_once_and_after_the_right_number_of_checks() {
-        for bad in
-            ["c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h10", "hh02", "hh00g", "h123", "h121", "h1g", "hq", "h12gog"]
-        {
+        for bad in [
+            "c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h120", "hh02", "hh00g", "h123", "h1210", "h1g", "hq",
+            "h12gog",
+        ] {
             assert!(account(bad).is_err(), "{bad}");
         }
-        for good in ["hco", "ho", "hhrco", "hh1co", "hh01co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
+        for good in
+            ["hco", "ho", "hhrco", "hh1co", "hh01co", "h12h1o", "h112go", "h1212go", "h12ggo", "h12gco", "h12gohco"]
+        {
             assert_eq!(account(good).unwrap().open().count(), 0, "{good}");
         }
     }
