@@ -146,7 +146,8 @@ def commands_work_in_order(example: Example) -> None:
     terminal = example.open_terminal()
     for path in ["README.md", *(f"docs/{page}.md" for page in PAGES)]:
         for step in page_steps(path):
-            is_local = "--context" not in step.command
+            # A filter module needs a server that was started with it. tests/metaq/client/filtering.rs has one.
+            is_local = "--context" not in step.command and "wasm:" not in step.command
             if is_local and re.match(r"export PATH|sleep|metaq (send|tail|topic|group) ", step.command):
                 # Without a format, the output has ids and times.
                 terminal.play(step if "--format" in step.command else Step(step.command, [OMITTED]))
