@@ -194,7 +194,7 @@ impl Mapping for Mapped {
     fn append_to(&self, at: usize, len: usize, out: &mut Vec<u8>) {
         let start = out.len();
         out.resize(start + len, 0);
-        self.read(at, &mut out[start..]);
+        self.file.inode.lock().cache.read(at as u64, &mut out[start..]);
     }
 
     fn write(&self, at: usize, bytes: &[u8]) {
