@@ -166,9 +166,13 @@ impl Told {
         let asked = |command| async { ask(cluster, broker, command).await.ok_or("does not answer") };
         tables(cluster, broker).await.ok_or("does not answer")?.are_those_of(&self.tables)?;
         for (topic, messages) in &self.messages {
-            let end = asked(requests::max_offset(topic, 0)).await?;
-            if end.ext("offset") != Some(&messages.to_string()) {
-                return Err(format!("has {:?} messages of {topic}, and {messages} were sent", end.ext("offset")));
+            // A topic that is created again continues at its old end.
+            let offset =
+                |answer: Command| answer.ext("offset").and_then(|it| it.parse::<u64>().ok()).ok_or("has no offset");
+            let first = offset(asked(requests::min_offset(topic, 0)).await?)?;
+            let end = offset(asked(requests::max_offset(topic, 0)).await?)?;
+            if first + messages != end {
+                return Err(format!("has the offsets {first}..{end} of {topic}, and {messages} messages were sent"));
             }
         }
         for group in NAMES.into_iter().filter(|name| self.tables.groups.contains_key(*name)) {
