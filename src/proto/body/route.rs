@@ -47,7 +47,7 @@ impl TopicRouteData {
 pub struct QueueData {
     /// The broker.
     pub broker_name: String,
-    /// Permission bits, [`super::permission`].
+    /// Permission bits: 4 to read, and 2 to write.
     pub perm: i32,
     /// Queues that consumers read.
     pub read_queue_nums: i32,

@@ -23,7 +23,7 @@ pub struct TopicConfig {
     pub attributes: BTreeMap<String, String>,
     /// Whether the topic's order is kept when brokers are missing.
     pub order: bool,
-    /// Permission bits, [`permission`].
+    /// Permission bits: 4 to read, and 2 to write.
     pub perm: i32,
     /// Queues that consumers read.
     pub read_queue_nums: i32,
