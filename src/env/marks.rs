@@ -54,6 +54,7 @@ const fn same(a: &[u8], b: &[u8]) -> bool {
 
 /// Tells the simulator that a rare state was reached: `sometimes!("a batch went on in another segment")`, or with a
 /// condition, `sometimes!(late > 0, "…")`. The name must be in `marks/list.rs`. It compiles to nothing in the shipped build.
+#[doc(hidden)]
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal) => {{
