@@ -201,7 +201,8 @@ async fn a_started_copy_of_a_store_only_reads_the_bucket_until_it_takes_it_over(
 
     copy.done("tier take-over --yes");
     flush(&copy);
-    assert!(!copy.run("cluster health").says(PARTED));
+    let health = copy.run("cluster health");
+    assert!(!health.says(PARTED), "no job's old failure is still reported: {health:?}");
 }
 
 #[tokio::test]

@@ -52,6 +52,9 @@ impl Job {
         let desired = self.desired_policy();
         let rival = known.as_ref().map(|it| it.in_force.owner).filter(|owner| *owner > desired.owner);
         self.tier.governance().rival = rival.or(has_parted.then_some(desired.owner));
+        if self.tier.is_replaced() && rival.is_none() && !has_parted {
+            self.tier.forget_failed_jobs();
+        }
         self.tier.note(Concern::Owner, rival.map(|_| REPLACED));
         self.tier.note(Concern::History, (has_parted && rival.is_none()).then_some(PARTED));
         if rival.is_some() {

@@ -109,7 +109,8 @@ impl Worker {
         governance.rival = None;
         governance.damaged.clear();
         drop(governance);
-        [Concern::Owner, Concern::History, Concern::RetentionPolicy, Concern::Check, Concern::Job(Work::Consult)]
+        self.tier.forget_failed_jobs();
+        [Concern::Owner, Concern::History, Concern::RetentionPolicy, Concern::Check]
             .into_iter()
             .for_each(|it| self.tier.note(it, None::<&str>));
     }

@@ -237,6 +237,11 @@ impl Tier {
         }
     }
 
+    /// Forgets the failures of all jobs. Each would otherwise stay until a job of its kind runs again.
+    pub(crate) fn forget_failed_jobs(&self) {
+        self.failures.lock().retain(|concern, _| !matches!(concern, Concern::Job(_)));
+    }
+
     /// Records the result of a client's read from the bucket, for the status.
     pub(crate) fn note_read<T>(&self, result: &Result<T, TierError>) {
         match result {
