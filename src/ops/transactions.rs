@@ -28,13 +28,15 @@ impl End {
     }
 }
 
-/// Succeeds if the transaction that `end` names is open, and no earlier one with its order key is.
+/// Succeeds if the transaction that `end` names is open, and no earlier one with its order key is. If one is, and
+/// `end` is a rollback, the transaction is rolled back instead.
 pub(crate) async fn ask_turn(node: &Node, checker: &TransactionHandle, end: End) -> Result<(), BrokerError> {
     if node.role.is_slave() {
         return Err(BrokerError::TransactionOnSlave);
     }
     let half = end.half()?;
-    checker.request(TransactionRequest::Turn { half, group: end.producer_group, id: end.id }).await
+    let gives_up = end.decision == Some(Decision::Rollback);
+    checker.request(TransactionRequest::Turn { half, group: end.producer_group, id: end.id, gives_up }).await
 }
 
 /// Commits or rolls back a transaction. The first decision that is stored is final.

@@ -382,12 +382,20 @@ impl Inner {
     }
 
     /// Rolls back a half message whose local transaction will not run. One with a chosen id stays open for a repeat or a
-    /// back-check, because an earlier call may have committed its local transaction. That cannot be if it `is_blocked`:
-    /// then no call has had its turn.
+    /// back-check, because another call may have committed its local transaction. That cannot be while it `is_blocked`, so
+    /// the broker rolls it back if it still is.
     async fn abandon(&self, packet: &Packet, half: &Sent, is_blocked: bool) {
-        if (is_blocked || !packet.has_chosen_id)
-            && let Err(error) = self.end(half, LocalTransaction::Rollback).await
-        {
+        if packet.has_chosen_id && !is_blocked {
+            return;
+        }
+        let rollback = async {
+            let mut command = self.end_command(half, LocalTransaction::Rollback)?;
+            if packet.has_chosen_id {
+                command = command.with_ext(&AskTurn { asks_turn: true });
+            }
+            ask_end(&self.client, &half.queue, command).await
+        };
+        if let Err(error) = rollback.await {
             tracing::debug!(id = half.message_id, %error, "a half message is left to a back-check");
         }
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use metaq::client::{
     ConsumeFrom, LocalTransaction, Message, MessageQueue, Received, TransactionError, TransactionProducer,
 };
+use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::remoting::{Command, Response, Serialization, frame, request, response};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -282,6 +283,41 @@ async fn a_key_waits_for_the_transaction_of_a_crashed_process_and_a_repeat_publi
         client.reader().assign(Vec::from_iter(queue)).consume_from(ConsumeFrom::First).start().await.unwrap();
     let ids = Vec::from_iter(reader.poll(LIMIT).await.unwrap().iter().map(|message| message.message_id()));
     assert_eq!(ids, ["order-17-placed", "order-17-paid", "order-17-shipped"]);
+}
+
+/// Two processes run one id. One gives up waiting, and its rollback arrives after the other has had its turn.
+#[tokio::test]
+async fn a_blocked_call_does_not_roll_back_a_transaction_that_has_had_its_turn() {
+    let scripted = ScriptedServer::start(|command| {
+        Some(match command.code {
+            request::END_TRANSACTION => Response::error(response::SYSTEM_BUSY, "").with("reason", "TRANSACTION_WAITS"),
+            _ => sent_response().with("takesTurns", "true"),
+        })
+    });
+    let scripted = scripted.await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &scripted.address)]).await;
+    let client = metaq::client::Client::new(&nameserver.address).unwrap();
+    let blocked = client.producer("order-service").timeout(Duration::from_secs(1));
+    let blocked = blocked.transactional(|_| async { LocalTransaction::Unknown }).unwrap();
+    let order = || Message::new("Orders", "a").id("order-17");
+    let early = blocked.send_ordered(order(), "key", |_| async { panic!("it is not its turn") });
+    assert_eq!(early.await.unwrap_err(), TransactionError::Blocked);
+    let mut rollback = scripted.asked(request::END_TRANSACTION).pop().unwrap();
+    assert_eq!(rollback.ext("commitOrRollback"), Some("12"));
+
+    let cluster = Cluster::with_orders(1, 1).await;
+    let late = cluster.broker(0).client().await;
+    let other = producer(&cluster, LocalTransaction::Unknown, Arc::default());
+    let done = other.send_ordered(order(), "key", |half| {
+        let (_, position) = parse_offset_message_id(&half.offset_message_id).unwrap();
+        rollback.ext.set("commitLogOffset", &position.0.to_string());
+        rollback.ext.set("tranStateTableOffset", &half.offset.to_string());
+        async move {
+            late.get(rollback).await;
+            LocalTransaction::Commit
+        }
+    });
+    assert_eq!(done.await.unwrap().told, Ok(()));
 }
 
 /// This broker does not know order keys, as Apache's does not.

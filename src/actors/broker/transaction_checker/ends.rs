@@ -105,9 +105,17 @@ impl State {
                 let end = End { id: named, offset: half.offset, from_check: *from_check };
                 self.prepare_end(&end, stored.position, *decision, writes).await
             }
-            TransactionRequest::Turn { half, group, id } => {
-                let named = self.named(self.still_stored(*half), group, id.as_deref())?;
-                self.prepare_turn(&End { id: named, offset: half.offset, from_check: true }, writes)
+            TransactionRequest::Turn { half, group, id, gives_up } => {
+                let stored = self.still_stored(*half);
+                let named = self.named(stored, group, id.as_deref())?;
+                let end = End { id: named, offset: half.offset, from_check: true };
+                match self.prepare_turn(&end, writes) {
+                    // Once it no longer waits, another process with the same id may be running its local transaction.
+                    Err(BrokerError::TransactionWaits { .. }) if *gives_up => {
+                        self.prepare_end(&end, stored.position, Decision::Rollback, writes).await
+                    }
+                    prepared => prepared,
+                }
             }
             TransactionRequest::Resume { position } => self.prepare_resume(*position, writes),
         }

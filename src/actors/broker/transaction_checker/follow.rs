@@ -371,7 +371,7 @@ mod tests {
         append(&backend.node, &backend.log, system::TRANS_HALF_TOPIC, b"a", HALF_PROPERTIES).await;
         let halves = backend.log.queue(system::TRANS_HALF_TOPIC, 0).unwrap();
         halves.lower_max(0);
-        let turn = super::super::TransactionRequest::Turn { half, group: "pg".into(), id: None };
+        let turn = super::super::TransactionRequest::Turn { half, group: "pg".into(), id: None, gives_up: false };
         assert_ne!(backend.transactions.request(turn).await, Err(crate::broker::BrokerError::NoHalfMessage));
         halves.publish(1);
         broker.stop(LIMIT).await.unwrap();

@@ -62,8 +62,8 @@ pub enum TransactionRequest {
         from_check: bool,
     },
     /// Asks whether the producer may run its local transaction: the transaction is open, and no earlier one with its
-    /// order key is. It writes nothing. The fields are those of `End`.
-    Turn { half: Place, group: String, id: Option<String> },
+    /// order key is. If one is, and the producer `gives_up`, the transaction is rolled back. The other fields are those of `End`.
+    Turn { half: Place, group: String, id: Option<String>, gives_up: bool },
     /// Reopens a transaction that was given up, so that it is back-checked again.
     Resume {
         /// The log position of the given-up message in `TRANS_CHECK_MAX_TIME_TOPIC`.

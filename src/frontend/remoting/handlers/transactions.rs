@@ -10,7 +10,7 @@ use crate::proto::remoting::requests::{AskTurn, EndTransaction, ResumeCheckHalfM
 use crate::proto::remoting::{Response, response};
 
 /// END_TRANSACTION (37): commits or rolls back a transaction. Clients usually send it one-way; otherwise it gets a
-/// response. With [`AskTurn`] and without a decision, it asks for the transaction's turn.
+/// response. With [`AskTurn`], it asks for the transaction's turn, or stops waiting for it.
 pub async fn end(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = EndTransaction::decode(&ext)?;
@@ -27,7 +27,7 @@ pub async fn end(call: &Call) -> Result<Response, Refused> {
         from_check: header.from_transaction_check,
     };
     let backend = &call.backend;
-    if end.decision.is_none() && AskTurn::decode(&ext)?.asks_turn {
+    if end.decision != Some(Decision::Commit) && AskTurn::decode(&ext)?.asks_turn {
         transactions::ask_turn(&backend.node, &backend.transactions, end).await?;
     } else {
         transactions::end(&backend.node, &backend.transactions, &backend.half_messages, end).await?;

@@ -38,9 +38,10 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// An addition to an END_TRANSACTION without a decision. metaq only.
+    /// An addition to an END_TRANSACTION without a decision, or with a rollback. metaq only.
     pub struct AskTurn {
-        /// Refuse the request unless the transaction is open, and no earlier one with its order key is.
+        /// Refuse the request unless the transaction is open, and no earlier one with its order key is. A rollback is
+        /// stored only while such an earlier one is open.
         asks_turn: bool = "asksTurn" or false,
     }
 }
