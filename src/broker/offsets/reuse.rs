@@ -16,7 +16,7 @@ use crate::proto::body::accounts::BroadcastReuse;
 
 /// How long a mark waits for a stopped group, or for a stopped member of a broadcasting one.
 pub(super) const KEPT_MS: u64 = 86_400_000;
-/// How long after a crash, a restore or an election the consumers of a group that was lost in it may return.
+/// How long after a crash or an election the consumers of a group that was lost in it may return.
 pub(super) const RETURN_MS: u64 = 600_000;
 /// The most connections that one mark knows. A further one ends the mark.
 const CONNECTIONS_MAX: usize = 1_024;

@@ -67,20 +67,6 @@ async fn old_masters() -> (Broker, Broker) {
     (first, second)
 }
 
-/// The offset at which a lite pull consumer is served in queue 0, if it pulls at `from` and follows the broker.
-async fn served_at(client: &Client, group: &str, mut from: i64) -> i64 {
-    for _ in 0..5 {
-        let mut command = pull_command(group, "Orders", from, Duration::ZERO);
-        command.ext.set("sysFlag", "22");
-        let answer = client.ask(command).await;
-        if [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code) {
-            return from;
-        }
-        from = next_offset(&answer);
-    }
-    panic!("group {group} is not served at {from}");
-}
-
 /// Waits until the NameServer has saved the first master's name. From then on the others miss that master while it is down.
 async fn wait_first_master_known(cluster: &Cluster) {
     let nameserver = Client::connect(cluster.nameserver()).await;
@@ -297,7 +283,7 @@ async fn a_pull_before_any_heartbeat_is_moved_back_to_the_groups_start_at_anothe
 
     for group in ["new", "prepared"] {
         let began = Instant::now();
-        let offset = served_at(&second, group, 5).await;
+        let offset = second.served_at(group, 5).await;
         assert!(offset == 2 || began.elapsed() >= ASK_LIMIT, "{group} is served at {offset}");
     }
 }
@@ -325,7 +311,7 @@ async fn a_start_whose_offsets_were_lost_still_holds_if_the_group_has_committed_
     let second = second_broker.client().await;
     second.join_as(pull("cg"), 1).await;
     assert_eq!(second.first_offset("cg").await, None);
-    let offset = served_at(&second, "cg", 5).await;
+    let offset = second.served_at("cg", 5).await;
     assert!(offset == 2 || began.elapsed() >= ASK_LIMIT, "served at {offset}");
 }
 
@@ -576,7 +562,7 @@ async fn a_group_of_version_9_that_never_committed_goes_on_where_it_pulls() {
     let client = broker.client().await;
     client.join_as(pull("cg"), 1).await;
     assert_eq!(position(&broker).await, 5, "the old start would give it a lag of all that it has read");
-    assert_eq!(served_at(&client, "cg", 5).await, 5);
+    assert_eq!(client.served_at("cg", 5).await, 5);
 }
 
 #[tokio::test]
@@ -611,7 +597,7 @@ async fn a_master_on_a_copy_leads_a_running_consumer_back_to_what_its_group_had_
     let broker = broker.await;
     let client = broker.client().await;
     client.join_as(push("cg"), 1).await;
-    assert_eq!(served_at(&client, "cg", 5).await, 2, "it may have sent 2 to 4 back, and the copy lacks their retries");
+    assert_eq!(client.served_at("cg", 5).await, 2, "it may have sent 2 to 4 back, and the copy lacks their retries");
 }
 
 #[test]

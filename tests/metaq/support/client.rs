@@ -192,6 +192,20 @@ impl Client {
         self.get(query_offset(group, true)).await.ext("offset").unwrap().parse().unwrap()
     }
 
+    /// The offset at which a lite pull consumer is served in queue 0, if it pulls at `from` and follows the broker.
+    pub async fn served_at(&self, group: &str, mut from: i64) -> i64 {
+        for _ in 0..5 {
+            let mut command = pull_command(group, "Orders", from, Duration::ZERO);
+            command.ext.set("sysFlag", "22");
+            let answer = self.ask(command).await;
+            if [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code) {
+                return from;
+            }
+            from = next_offset(&answer);
+        }
+        panic!("group {group} is not served at {from}");
+    }
+
     /// Where a member of the group is told to begin in queue 0 of `Orders`, if it is told.
     pub async fn first_offset(&self, group: &str) -> Option<i64> {
         self.ask(query_offset(group, true)).await.ext("offset").map(|offset| offset.parse().unwrap())

@@ -3,13 +3,14 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use metaq::proto::body::ConsumerData;
 use metaq::proto::remoting::request;
 
 use super::{COUNT, FILES, Site, assert_filled, fill, read_all};
 use crate::released::unpack;
 use crate::support::trio::Trio;
 use crate::support::{
-    Process, Server, bodies, commit_offset, create_group, eventually_blocking, lite, run, serve, text,
+    Client, Process, Server, bodies, commit_offset, create_group, eventually_blocking, lite, run, serve, text,
 };
 
 /// What `tests/released/write_tier_store.py` and the first test store besides the messages of `Orders`.
@@ -226,6 +227,33 @@ fn three_nodes_come_back_after_all_their_disks_are_lost() {
     trio.until("tail Orders --from begin --format {body}", |ran| sent.iter().all(|body| ran.says(body)));
     trio.send("afterwards");
     trio.until("tier flush", |ran| ran.code == Some(0));
+}
+
+#[tokio::test]
+async fn restored_nodes_lead_a_running_consumer_back_to_what_its_group_had_committed() {
+    let site = Site::with_folder();
+    let mut trio = Trio::start(&[FILES[0], FILES[1], &site.bucket[0]]);
+    let member = async |trio: &Trio| {
+        let client = Client::connect(&trio.nodes[trio.master()].broker).await;
+        client.join_as(ConsumerData { group_name: "cg".into(), ..Default::default() }, 1).await;
+        client
+    };
+    trio.until("topic create Orders -q 1", |ran| ran.code == Some(0));
+    (0..5).for_each(|number| trio.send(&number.to_string()));
+    let client = member(&trio).await;
+    client.read_to("cg", 2).await;
+    client.get(commit_offset("cg", 2)).await;
+    assert_eq!(client.committed("cg").await, 2);
+    trio.until("tier flush", |ran| ran.code == Some(0));
+
+    (0..3).for_each(|n| trio.kill(n));
+    trio.nodes.iter().for_each(|node| fs::remove_dir_all(&node.data).unwrap());
+    assert_eq!(site.restore(&trio.nodes[1].data, &["--take-over"]).code, Some(0));
+    trio.start_all();
+    trio.whole();
+    trio.send("afterwards");
+    let served_at = member(&trio).await.served_at("cg", 5).await;
+    assert_eq!(served_at, 2, "it may have sent 2 to 4 back, and the backup lacks their retries");
 }
 
 #[test]
