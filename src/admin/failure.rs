@@ -196,6 +196,9 @@ fn refusal_hint(code: i32, reason: Option<Reason>) -> Option<&'static str> {
              and `topic update --perm rw` changes it"
         }
         (None, response::SUBSCRIPTION_GROUP_NOT_EXIST) => "`metaq group list` shows all groups",
+        (None, response::REQUEST_CODE_NOT_SUPPORTED) => {
+            "check that `-n` names a NameServer, and not a broker; otherwise the server lacks this feature"
+        }
         (None, response::SYSTEM_BUSY) => "the broker is busy; try again",
         _ => return None,
     })

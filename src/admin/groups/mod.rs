@@ -22,8 +22,8 @@ use anyhow::Result;
 use clap::Args;
 
 use crate::admin::moving::named;
-use crate::admin::text::span;
-use crate::admin::{Cluster, record};
+use crate::admin::text::{span, words};
+use crate::admin::{Cluster, Failure, note, record};
 use crate::broker::lite::LiteGroup;
 use crate::broker::throttle::Limit;
 use crate::maps::CollectMap;
@@ -65,14 +65,24 @@ pub async fn settings(cluster: &Cluster, group: &str) -> Result<Option<Subscript
     Ok(reports.into_iter().filter_map(|(_, report)| report.config).next_back())
 }
 
-/// Whether the group is a lite group, according to the first broker that responds.
-pub async fn is_lite(cluster: &Cluster, group: &str) -> bool {
+/// Refuses a group that a pull consumer cannot join, and says if it would get no messages. Asks the first broker that
+/// responds.
+pub async fn check_pullable(cluster: &Cluster, group: &str) -> Result<()> {
     for broker in cluster.admin.brokers().await.unwrap_or_default() {
-        if let Ok(report) = cluster.admin.group_settings(&broker, group).await {
-            return report.config.is_some_and(|config| LiteGroup::of(&config).is_some());
+        let Ok(report) = cluster.admin.group_settings(&broker, group).await else { continue };
+        let Some(config) = report.config else { break };
+        // The consumer would repeat its refused pulls for ever.
+        if LiteGroup::of(&config).is_some() {
+            let failure = Failure::refused(format!("`{group}` is a lite group, which needs a lite consumer"));
+            return Err(failure.hint("`--lite NAME` reads one lite topic without a group").into());
         }
+        if Limit::of(&config).is_paused {
+            let resume = cluster.command(&words!("group resume {}", group));
+            note!(cluster, "note: group {group} is paused, so it gets no messages until {resume}");
+        }
+        break;
     }
-    false
+    Ok(())
 }
 
 fn is_known(report: &GroupReport) -> bool {

@@ -371,7 +371,8 @@ impl<'a> Sender<'a> {
                     );
                     failure.hint(format!("{update} changes the permission")).hint(drained).into()
                 }
-                Err(_) => cluster.no_topic(topic).await.into(),
+                Err(Error::NoRoute { .. }) => cluster.no_topic(topic).await.into(),
+                Err(error) => error.into(),
             };
         }
         error

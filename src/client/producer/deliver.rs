@@ -61,6 +61,7 @@ impl Inner {
         // The last pause has to end before the deadline.
         let mut retry =
             Retry::every(&self.client.env.clock, ROUTE_PAUSE).within(deadline.left(clock).saturating_sub(ROUTE_PAUSE));
+        let mut last_fetched = None;
         loop {
             let is_temporary = match &route {
                 Some(Ok(route)) => route.lacks_master() && !self.client.env.canary(Canary::StaleRouteKept),
@@ -76,6 +77,9 @@ impl Inner {
                 Some(Ok(_)) => clock.timeout(deadline.left(clock), self.client.fresh_route(topic)).await,
                 _ => clock.timeout(deadline.left(clock), self.route(topic)).await,
             };
+            // If the deadline cuts a fetch off, the cause is what the one before has found.
+            route = route.or(last_fetched);
+            last_fetched = route.clone();
         }
     }
 

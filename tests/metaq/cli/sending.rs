@@ -232,6 +232,8 @@ fn a_message_that_waits_is_taken_back() {
     let waits = server.json(&["send", "Later", "--delay", "36h", "tomorrow"]);
     let taken = server.json(&["message", "recall", waits["recallHandle"].as_str().unwrap()]);
     assert_eq!(taken["id"], waits["id"]);
+    let hinted = server.run("send Later --delay 36h again");
+    server.done(hinted.err.split('`').nth(1).unwrap().strip_prefix("metaq ").unwrap());
     server.fails(&["message", "recall", waits["id"].as_str().unwrap()], 2, &["is not a recall handle", "--json"]);
 }
 
@@ -290,6 +292,7 @@ fn mistakes_are_told_with_what_to_do() {
     server.fails(&["tail", "Orders", "-g", "cg", "--from", "3"], 2, &["metaq group reset cg Orders"]);
     let elsewhere = ["tail", "Orders", "-n", "127.0.0.1:1"];
     server.fails(&elsewhere, 3, &["no NameServer responded", "hint: is a NameServer running there? `metaq up`"]);
+    server.fails(&["topic", "list", "-n", &server.broker().to_string()], 1, &["a NameServer, and not a broker"]);
     let ran = server.run(&["tail", "Ordrs", "-n", server.nameserver()]);
     assert!(ran.err.contains("list all with `metaq topic list`"), "{ran:?}");
 }

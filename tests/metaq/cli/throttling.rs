@@ -7,7 +7,8 @@ use metaq::proto::remoting::{Command, Language, request, response};
 use serde_json::json;
 
 use crate::support::{
-    Broker, LIMIT, Server, bodies, commit_offset, create_group, create_topic, lite, messages, next_offset, pull_command,
+    Broker, LIMIT, Process, Server, bodies, commit_offset, create_group, create_topic, lite, messages, next_offset,
+    pull_command,
 };
 
 /// The group `g` has a backlog of so many messages in the only queue of `Orders`.
@@ -26,6 +27,17 @@ fn a_pause_holds_at_a_master_that_is_added() {
     server.done("group pause g");
     let _added = server.start_broker("new", &["--set", "brokerName=new"]);
     server.until("group list -b new --format {group}:{paused}", |ran| ran.out.contains("g:yes"));
+}
+
+#[test]
+fn tail_says_that_it_waits_for_a_paused_group() {
+    let server = with_backlog(1);
+    server.done("group pause g");
+    let tail = Process::spawn(server.command("tail Orders -g g --format {body}"));
+    tail.wait_for("group g is paused, so it gets no messages until `metaq group resume g");
+    server.done("group resume g");
+    let ended = tail.ended();
+    assert_eq!((ended.code, ended.out.trim()), (Some(0), "0"));
 }
 
 #[test]

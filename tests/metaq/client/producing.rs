@@ -1,13 +1,30 @@
 //! Sending.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use metaq::client::{AutoBatch, Client, Durability, Error, Message, MessageQueue};
+use metaq::proto::body::to_vec;
 use metaq::proto::message::{BodyCrc, Parsed, parse, properties};
 use metaq::proto::remoting::{Command, Response, request, response};
 
 use crate::support::{Cluster, LIMIT, ScriptedServer, bodies, free_port, pull_command, route, sent_response};
+
+#[tokio::test]
+async fn a_send_that_waits_in_vain_for_a_master_does_not_blame_the_nameservers() {
+    let asked = AtomicUsize::new(0);
+    let masterless = to_vec(&route([("broker-a", 1, "127.0.0.1:1")].into_iter()));
+    // The deadline cuts the third request off.
+    let nameserver = ScriptedServer::start(move |_| {
+        (asked.fetch_add(1, Ordering::SeqCst) < 2).then(|| Response::success().with_body(masterless.clone()))
+    });
+    let nameserver = nameserver.await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let producer = client.producer("pg").timeout(Duration::from_millis(2_500)).start().unwrap();
+    let error = producer.send(Message::new("Orders", "a")).await.unwrap_err();
+    assert_eq!(error.error, Error::NoRoute { topic: "Orders".into() });
+}
 
 #[tokio::test]
 async fn a_message_arrives_as_it_was_sent() {

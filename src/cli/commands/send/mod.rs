@@ -17,7 +17,7 @@ use self::input::{Line, lines, read_file};
 use crate::admin::failure::{self, Kind};
 use crate::admin::messages::saved::Content;
 use crate::admin::messages::send::{Prepared, STORED, SendMessages, SendOptions, Sender, SentMessage};
-use crate::admin::text::{count, seconds};
+use crate::admin::text::{count, seconds, words};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::{say, tell};
@@ -216,9 +216,12 @@ impl Results<'_> {
         if self.args.json.json {
             print_json(&sent);
         } else if !self.args.quiet && self.sent <= LISTED_MAX {
-            let SentMessage { broker, queue, offset, id, durability, .. } = sent;
+            let SentMessage { broker, queue, offset, id, durability, recall_handle, .. } = sent;
             let warning = if durability == STORED { "" } else { durability };
             say!("{}", format!("{broker}/{queue}@{offset}  {id}  {warning}").trim_end());
+            if let Some(handle) = recall_handle {
+                tell!("note: {} cancels it", self.cluster.command(&words!("message recall {}", handle)));
+            }
         } else {
             let clock = &self.cluster.env.clock;
             self.progress.get_or_insert_with(|| Progress::new(clock, "sending", None)).at(self.sent);

@@ -110,11 +110,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
         return Err(failure.hint("omit `--cluster` and `--broker`, or `--group`").into());
     }
     readable(cluster, &args.read.topic).await?;
-    // The consumer would repeat its refused pulls for ever.
-    if groups::is_lite(cluster, group).await {
-        let failure = Failure::refused(format!("`{group}` is a lite group, which needs a lite consumer"));
-        return Err(failure.hint("`--lite NAME` reads one lite topic without a group").into());
-    }
+    groups::check_pullable(cluster, group).await?;
     let from = match args.read.from {
         None => ConsumeFrom::Last,
         // `ConsumeFrom::Last` would read a queue from its beginning while its first message is stored and recent.
