@@ -176,8 +176,8 @@ fn the_nameserver_of_a_node_listens_at_its_brokers_address_and_on_loopback_only(
     }
     let folder = TempDir::new().unwrap();
     let broker = SocketAddr::new(own, free_port()).to_string();
-    let mut command = metaq(&["up", "--data", text(folder.path()), "--broker", &broker, OPEN, "--http=off", "--grpc"]);
-    command.arg(ANY).args(crate::support::set_flags(&crate::support::SMALL_FILES));
+    let mut command = metaq(&["up", "--data", text(folder.path()), "--broker", &broker, OPEN, "--http=off"]);
+    command.args(["--grpc", ANY]).args(crate::support::set_flags(&crate::support::SMALL_FILES));
     let _up = Server::spawn(command);
     let accepts = |ip: IpAddr| TcpStream::connect((ip, 9876)).is_ok();
     assert_eq!([own, [127, 0, 0, 1].into(), [127, 0, 0, 2].into()].map(accepts), [true, true, false]);
