@@ -25,6 +25,7 @@ const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long the servers' thread may take to run a task.
 const STALL_LIMIT: Duration = Duration::from_secs(5);
 const STALLED: &str = "the server's thread does not respond";
+const FAILS: &str = "the broker has a fault; `metaq cluster health` names it";
 
 const READY: (&str, &str) = ("metaq_ready", "1 if /readyz responds with 200.");
 const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves that this NameServer knows.");
@@ -155,7 +156,9 @@ fn failure(site: &Site) -> Option<String> {
             if member_reason.is_some() || has_one_address {
                 return member_reason;
             }
-            own_failure(broker.status().runtime_info())
+            // The findings name topics, groups and users, and this path has no login.
+            let why = own_failure(broker.status().runtime_info())?;
+            Some(if broker.node.access.is_on() { FAILS.to_owned() } else { why })
         })
     })
 }

@@ -73,6 +73,9 @@ impl Store {
         let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
         let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
         let waits = match &self.holds.blockers()[..] {
+            [_, ..] if !guard.policy().names_holders => {
+                "; retention keeps messages that somebody waits for, see `metaq cluster health`".to_owned()
+            }
             [hold] => format!("; {hold}"),
             [hold, ..] => format!("; {hold}; others hold the same segment, see `metaq cluster health`"),
             [] if self.waits_for_bucket() => {

@@ -25,12 +25,12 @@ use serde_json::{Value, json};
 
 use crate::support::{Broker, Client};
 
-const PROTECTED: &str = r#"
+pub(crate) const PROTECTED: &str = r#"
 authenticationEnabled=true
 authorizationEnabled=true
 initAuthenticationUser={"username":"admin","password":"secret of admin"}
 "#;
-const INNER: &str =
+pub(crate) const INNER: &str =
     "innerClientAuthenticationCredentials={\"accessKey\":\"inner\",\"secretKey\":\"secret of inner\"}\n";
 const LONG: Duration = Duration::from_secs(15);
 

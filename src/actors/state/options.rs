@@ -46,7 +46,7 @@ pub(crate) fn retention_policy(settings: &BrokerSettings) -> RetentionPolicy {
 
 /// Builds the retention policy from the settings, and returns the warnings instead of logging them.
 pub(crate) fn checked_retention_policy(
-    BrokerSettings { config, .. }: &BrokerSettings,
+    BrokerSettings { config, access, .. }: &BrokerSettings,
 ) -> (RetentionPolicy, Vec<RetentionWarning>) {
     let settings = RetentionSettings {
         delete_when: config.delete_when.clone(),
@@ -61,6 +61,7 @@ pub(crate) fn checked_retention_policy(
     let mut policy = RetentionPolicy::new(&settings, &mut warnings);
     policy.enough_bytes = config.enough_free_bytes();
     policy.keeps_unread = config.keep_unread_messages;
+    policy.names_holders = !access.is_on();
     (policy, warnings)
 }
 

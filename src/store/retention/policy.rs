@@ -91,6 +91,8 @@ pub struct RetentionPolicy {
     pub(crate) enough_bytes: Option<u64>,
     /// `keepUnreadMessages`
     pub(crate) keeps_unread: bool,
+    /// Whether a refused send learns who holds the disk. With access control, that may be another user's topic.
+    pub(crate) names_holders: bool,
 }
 
 impl RetentionPolicy {
@@ -120,6 +122,7 @@ impl RetentionPolicy {
             delete_batch_max: batch as usize,
             enough_bytes: None,
             keeps_unread: true,
+            names_holders: true,
         }
     }
 

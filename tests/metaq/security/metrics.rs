@@ -1,4 +1,4 @@
-//! Who sees the names in metrics.
+//! Who sees the names in metrics and probes.
 
 use std::collections::BTreeSet;
 
@@ -52,4 +52,12 @@ fn metrics_name_topics_groups_and_users_only_for_a_login_with_get_on_the_cluster
         }
         assert_eq!(["/healthz", "/readyz"].map(|path| port.get(path).status), [200; 2]);
     }
+}
+
+#[test]
+fn a_broker_that_is_not_ready_leaves_its_findings_to_health() {
+    let site = Site::start(&["--http", ANY]);
+    site.admin("cluster config set broker-a startAcceptSendRequestTimeStamp=9999999999999");
+    let probe = site.server.http().get("/readyz");
+    assert_eq!((probe.status, probe.body.trim()), (503, "the broker has a fault; `metaq cluster health` names it"));
 }

@@ -10,8 +10,9 @@ use metaq::proto::remoting::{Command, Language, request, response};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::security::{INNER, PROTECTED};
 use crate::store::support::{Faults, failing_world};
-use crate::support::{Client, Tools, commit_offset, eventually, heartbeat_of, lite, send_command};
+use crate::support::{Client, Tools, commit_offset, eventually, heartbeat_of, lite, put, send_command};
 
 /// Each segment has expired once the next one begins, and is due for deletion in every hour.
 const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=100\n\
@@ -115,6 +116,25 @@ async fn health_and_a_refused_send_name_the_group_that_holds_the_disk_and_the_wa
     scene.fill_to(50);
     eventually(async || scene.tools().run_async("send Filler more").await.code == Some(0)).await;
     assert!(!scene.done("cluster health").await.contains("retention"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_access_control_only_health_names_who_holds_the_disk() {
+    let mut scene = Scene::with("", &[&OWED[..], &["group pause g"]].concat()).await;
+    for _ in 0..3 {
+        scene.done(&format!("send Filler --compress none {}", "x".repeat(40_000))).await;
+    }
+    scene.cluster.stop().await.unwrap();
+    let settings = format!("{}{PROTECTED}{INNER}", scene.settings);
+    scene.cluster = Embedded::start_in(&scene.env, scene.data.path(), &settings).await.unwrap();
+    let login = format!("--user admin --secret-file {}", put(scene.data.path(), "secret", "secret of admin"));
+    let run = async |line: &str| scene.tools().run_async(&*format!("{line} {login}")).await;
+
+    scene.fill_to(95);
+    let refused =
+        eventually(async || Some(run("send Filler more").await).filter(|it| it.says("retention keeps"))).await;
+    assert!(refused.says("metaq cluster health") && !refused.says("group g"), "{refused:?}");
+    assert!(run("cluster health").await.says("metaq group reset g T --to end"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
