@@ -20,7 +20,8 @@ pub(super) fn queue_of(route: &TopicRouteData, group_hash: i32) -> Option<(&str,
 }
 
 /// Whether message groups keep their order in a topic without a type: it has key queues, or an orderly group is there
-/// to consume it. That is one which has begun in this topic, or in none yet.
+/// to consume it. That is one which has begun in this topic, or in none yet. A broker without the topic cannot see
+/// who has begun in it, so any orderly group counts there.
 pub(super) fn keep_order(tables: &Tables, topic: &str, route: &TopicRouteData) -> bool {
     if key_queues(route).is_some() {
         return true;
@@ -28,6 +29,9 @@ pub(super) fn keep_order(tables: &Tables, topic: &str, route: &TopicRouteData) -
     let groups = tables.groups();
     let orderly = Vec::from_iter(groups.iter().filter(|group| group.config().consume_message_orderly).cloned());
     drop(groups);
+    if tables.topic_directory.get(topic).is_none() {
+        return !orderly.is_empty();
+    }
     let offsets = tables.offsets();
     orderly.iter().any(|group| {
         offsets.topics_of(group.name()).next().is_none() || offsets.offsets(group.name(), topic).next().is_some()

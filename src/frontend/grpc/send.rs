@@ -170,7 +170,8 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     }
     if is_untyped && is_any(message_type::FIFO) && !keys::keep_order(&call.backend().tables, topic, &route) {
         let why = format!(
-            "topic `{topic}` is not ordered, so a message group would keep no order: run `metaq topic update {topic} --type fifo`"
+            "topic `{topic}` is not ordered, so a message group would keep no order: give it key queues with \
+             `metaq topic order {topic} --fix BROKER:N`"
         );
         return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
     }

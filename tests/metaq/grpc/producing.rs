@@ -3,6 +3,7 @@
 use std::io::{Read, Write};
 
 use metaq::proto::grpc::kinds::{encoding, transaction_source};
+use metaq::proto::remoting::requests::UpdateConsumerOffset;
 
 use super::*;
 use crate::support::send_command;
@@ -225,6 +226,20 @@ async fn a_send_to_a_sync_master_without_its_slave_is_not_ok() {
         assert_eq!(status.code, code::HA_NOT_AVAILABLE, "{topics:?}: {status:?}");
         assert!(status.message.contains("not at enough slaves"), "{topics:?}: {status:?}");
     }
+}
+
+#[tokio::test]
+async fn a_broker_without_the_topic_forwards_a_message_group_whatever_its_orderly_group_consumes_there() {
+    let scene = Scene::start(Topics::Forwarded, "").await;
+    let grouped = sending(message("a", |system| system.message_group = Some("order-1".into())));
+    assert_eq!(scene.code(&grouped).await, code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE);
+    scene.orderly_bystander().await;
+    let here = scene.cluster.brokers[0].as_ref().unwrap().client().await;
+    here.get(create_topic("Other", 1, "")).await;
+    let (consumer_group, topic) = ("in-order".into(), "Other".into());
+    let commit = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(0) };
+    here.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&commit)).await;
+    assert_eq!(scene.code(&grouped).await, code::OK);
 }
 
 #[tokio::test]
