@@ -6,6 +6,7 @@
 //! a `Commit`, which the FIFO mailbox puts after all that are queued.
 
 mod confirm;
+mod day_count;
 mod deletions;
 mod next_start;
 mod reconfigure;
@@ -17,6 +18,7 @@ use std::time::Duration;
 use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
+use self::day_count::DayCount;
 use super::registration::RegistrarHandle;
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::settings_file::SettingsFile;
@@ -27,7 +29,7 @@ use crate::broker::Effect;
 use crate::broker::admin::last_hour::LastHour;
 use crate::broker::admin::statistics::{local_day, midnight};
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
-use crate::env::{Canary, ConnectionId, LogLimit, Millis, Pass, offload_if_many, send_every, spawn};
+use crate::env::{Canary, ConnectionId, LogLimit, Pass, offload_if_many, send_every, spawn};
 
 /// How often clients whose heartbeats have expired are looked for.
 const SCAN_EVERY: Duration = Duration::from_secs(10);
@@ -72,6 +74,7 @@ pub struct State {
     topics_unsaved: bool,
     groups_unsaved: bool,
     notices: Notices,
+    day_count: DayCount,
     reported: LogLimit<(&'static str, Arc<str>)>,
 }
 
@@ -123,6 +126,7 @@ impl Actor for MetadataFlusher {
             topics_unsaved: false,
             groups_unsaved: false,
             notices: Notices::default(),
+            day_count: DayCount::default(),
             reported: LogLimit::new(REPORT_EVERY),
         })
     }
@@ -304,26 +308,11 @@ impl State {
         let node = &self.arguments.node;
         let clock = &node.env.clock;
         let day = local_day(clock.now(), clock.local_offset_seconds());
-        self.inherit_day(midnight(day, clock.local_offset_seconds())).await;
+        self.day_count.on_sample(&self.arguments, midnight(day, clock.local_offset_seconds()));
         let now = node.now();
         let Some(rows) = node.statistics.sample_broker(now, day) else { return };
         let sampled = Arc::clone(node);
         offload_if_many(&*node.env.disk, rows, move || sampled.statistics.sample_rows(now)).await;
-    }
-
-    /// A new master counts today's messages in its queues, once, since its counters begin at 0.
-    async fn inherit_day(&self, midnight: Millis) {
-        let FlusherArguments { node, log, tables, .. } = &self.arguments;
-        let Some(own) = tables.is_master().then(|| node.statistics.own_puts_today()).flatten() else { return };
-        let store = Arc::clone(&log.store);
-        let topics = store.topics().into_iter().filter(|topic| !node.statistics.is_system(topic));
-        let ends = Vec::from_iter(topics.flat_map(|topic| store.queues_of(&topic)).map(|queue| (queue.max(), queue)));
-        let stored: u64 = offload_if_many(&*node.env.disk, ends.len(), move || {
-            let first = |queue| store.first_after(queue, midnight.plus(-1), u64::MAX).ok();
-            ends.iter().filter_map(|(end, queue)| end.0.checked_sub(first(queue)?.0)).sum()
-        })
-        .await;
-        node.statistics.inherit(stored.saturating_sub(own));
     }
 
     /// Once a minute, a master adds a sample for the console's charts.
