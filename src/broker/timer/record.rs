@@ -141,7 +141,9 @@ pub fn copied_number(view: &RecordView<'_>) -> Option<u64> {
 
 /// Where the recall or the message with a chosen id at offset `number` of the timer topic was stored before any roll.
 pub(crate) fn first_number(text: &str, number: QueueOffset) -> QueueOffset {
-    properties::find_number(text, properties::TIMER_FIRST_OFFSET).map_or(number, QueueOffset)
+    // The rolls of 0.7.0 name only the copy before.
+    let names = [properties::TIMER_FIRST_OFFSET, properties::TIMER_QUEUE_OFFSET];
+    names.into_iter().find_map(|name| properties::find_number(text, name)).map_or(number, QueueOffset)
 }
 
 /// Whether a recall that was [first stored](first_number) at `recall` cancels the message of its name at `number`. A later
@@ -248,6 +250,7 @@ mod tests {
         let chosen = "TIMER_OUT_MS\u{1}1\u{2}CHOSEN_ID\u{1}true\u{2}";
         assert!(is_cancelled(chosen, before, recall) && !is_cancelled(chosen, after, recall));
         assert!(is_cancelled("", after, recall), "a late retry with a generated id");
+        assert!(is_cancelled(&format!("{chosen}TIMER_QUEUE_OFFSET\u{1}0\u{2}"), after, recall), "rolled by 0.7.0");
 
         for text in [chosen, "TIMER_OUT_MS\u{1}1\u{2}TIMER_DEL_UNIQKEY\u{1}T+K\u{2}"] {
             let mut bytes = Vec::new();
