@@ -448,6 +448,7 @@ impl HalfLedger {
     pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset], is_rollback: bool) {
         for half in named {
             if is_rollback {
+                self.pass_turn_of(*half);
                 self.remove_sends_up_to(*half);
             } else if let Some(transaction) = self.halves.get(half).copied() {
                 self.remove(transaction);
@@ -560,6 +561,20 @@ impl HalfLedger {
         }
         self.turns.extend(open.turn().map(|turn| (turn, open.turn_shown_by)));
         self.open.insert(half, open);
+    }
+
+    /// During recovery: a rollback has ended the send `ended`. If only a later send's copy has told of it, that
+    /// transaction's turn passes to its oldest known send.
+    fn pass_turn_of(&mut self, ended: QueueOffset) {
+        if self.halves.contains_key(&ended) {
+            return;
+        }
+        let Some((&(key, _), &shown_by)) = self.turns.iter().find(|((_, first), _)| *first == ended) else { return };
+        let Some(open) = self.halves.get(&shown_by).and_then(|half| self.open.get_mut(half)) else { return };
+        let Some(later) = open.halves.iter().find(|known| known.send > ended) else { return };
+        open.first = later.send;
+        self.turns.remove(&(key, ended));
+        self.turns.insert((key, later.send), shown_by);
     }
 
     /// Removes the send to which the half message `named` belongs, its transaction's earlier sends, and their copies.

@@ -326,4 +326,8 @@ fn a_repeated_transaction_keeps_its_turn_at_a_restart() {
     restarted.on_half(ordered("placed", 2));
     restarted.on_half(Half { first: Some(QueueOffset(2)), turn, ..ordered("placed", 3) });
     assert_eq!([1, 3].map(|half| restarted.has_earlier(QueueOffset(half))), [true, false]);
+
+    restarted.on_op(QueueOffset(0), &[QueueOffset(0)], true);
+    let waiting = [1, 3].map(|half| restarted.has_earlier(QueueOffset(half)));
+    assert_eq!(waiting, [false, true], "a rollback of the first send takes its turn with it");
 }
