@@ -212,8 +212,9 @@ impl Roller<'_> {
         Ok(letters.states.newest_before_copies().or_else(stored).unwrap_or(self.node.wall()))
     }
 
-    /// Commands find the marks only in a topic that is saved.
+    /// Commands find the marks only in a topic that is saved. Without a queue for them, each pass would repeat its copies.
     async fn ensure_marks_topic(&self) -> Result<()> {
+        self.log.store.queue_or_create(&marks_topic(self.group), 0)?;
         let mut effects = Vec::new();
         let made = self.tables.topics().ensure(&marks_topic(self.group), 1, false, 0, self.node.wall(), &mut effects);
         self.tables.topics().ensure_saved(&mut effects);
