@@ -190,6 +190,15 @@ impl Tables {
         self.ledgers.read(|book| book.consumes(group, topic, queues)) == Some(true)
     }
 
+    /// Whether an orderly group is there to consume a topic: one that has begun in this topic, or in none yet.
+    pub(crate) fn has_orderly_group(&self, topic: &str) -> bool {
+        let orderly = Vec::from_iter(self.groups().iter().filter(|it| it.config().consume_message_orderly).cloned());
+        let offsets = self.offsets();
+        orderly.iter().any(|group| {
+            offsets.topics_of(group.name()).next().is_none() || offsets.offsets(group.name(), topic).next().is_some()
+        })
+    }
+
     /// Whether a group consumes this queue by POP.
     #[inline]
     pub(crate) fn has_ledger(&self, group: &str, queue: &QueueKey) -> bool {

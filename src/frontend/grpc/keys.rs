@@ -1,8 +1,9 @@
 //! Maps a FIFO message group to its queue. The mapping does not depend on which masters are up.
 
-use super::places::holders;
-use crate::actors::state::Tables;
+use super::calls::Call;
+use super::places::{has_orderly_group, holders};
 use crate::proto::body::TopicRouteData;
+use crate::proto::grpc::Status;
 use crate::proto::grpc::inbound::queue_of_group;
 
 /// The broker name and the queue of the message group with this hash; `None` if the topic has no queue to write.
@@ -20,22 +21,9 @@ pub(super) fn queue_of(route: &TopicRouteData, group_hash: i32) -> Option<(&str,
 }
 
 /// Whether message groups keep their order in a topic without a type: it has key queues, or an orderly group is there
-/// to consume it. That is one which has begun in this topic, or in none yet. A broker without the topic cannot see
-/// who has begun in it, so any orderly group counts there.
-pub(super) fn keep_order(tables: &Tables, topic: &str, route: &TopicRouteData) -> bool {
-    if key_queues(route).is_some() {
-        return true;
-    }
-    let groups = tables.groups();
-    let orderly = Vec::from_iter(groups.iter().filter(|group| group.config().consume_message_orderly).cloned());
-    drop(groups);
-    if tables.topic_directory.get(topic).is_none() {
-        return !orderly.is_empty();
-    }
-    let offsets = tables.offsets();
-    orderly.iter().any(|group| {
-        offsets.topics_of(group.name()).next().is_none() || offsets.offsets(group.name(), topic).next().is_some()
-    })
+/// to consume it.
+pub(super) async fn keep_order(call: &Call, topic: &str, route: &TopicRouteData) -> Result<bool, Status> {
+    Ok(key_queues(route).is_some() || has_orderly_group(call, topic, &holders(route)).await?)
 }
 
 /// The topic's key queues: each broker name with its queue count, in the list's order, as remoting clients use it.

@@ -27,7 +27,7 @@ use crate::proto::body::{
 use crate::proto::grpc::kinds::message_type;
 use crate::proto::grpc::{Status, code};
 use crate::proto::key_queues;
-use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
+use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig, OrderlyGroup};
 use crate::proto::remoting::{Command, request};
 
 /// How long a topic's or group's setting that was fetched from another broker is cached.
@@ -244,18 +244,23 @@ pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> 
         .ok_or_else(|| Status::refusal(code::HA_NOT_AVAILABLE, format!("broker {broker_name} has no master")))
 }
 
-/// A cache of settings fetched from other brokers, by request code, broker name, and topic or group.
+/// A cache of settings fetched from other brokers.
 #[derive(Default)]
-pub(super) struct RemoteSettings(Mutex<BTreeMap<SettingKey, (Millis, i32)>>);
+pub(super) struct RemoteSettings(Mutex<BTreeMap<Setting, (Millis, i32)>>);
 
-type SettingKey = (i32, String, String);
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Setting {
+    TopicType(String),
+    OrderlyGroup(String),
+    ConsumeKind { broker_name: String, group: String },
+}
 
 impl RemoteSettings {
-    fn get(&self, key: &SettingKey, now: Millis) -> Option<i32> {
+    fn get(&self, key: &Setting, now: Millis) -> Option<i32> {
         self.0.lock().get(key).filter(|(fetched, _)| now.since(*fetched) < CACHED_MS).map(|(_, value)| *value)
     }
 
-    fn put(&self, key: SettingKey, now: Millis, value: i32) -> i32 {
+    fn put(&self, key: Setting, now: Millis, value: i32) -> i32 {
         let mut cached = self.0.lock();
         if cached.len() >= CACHED_MAX {
             cached.clear();
@@ -265,7 +270,7 @@ impl RemoteSettings {
     }
 }
 
-/// The only message type that a topic takes; `None` if it takes all. The first master that responds decides.
+/// The only message type that a topic takes; `None` if it takes all.
 pub(super) async fn topic_type(call: &Call, topic: &str, holders: &[Holder<'_>]) -> Result<Option<i32>, Status> {
     let Backend { node, tables, grpc, .. } = call.backend();
     if !node.settings().config.enable_topic_message_type_check {
@@ -274,23 +279,51 @@ pub(super) async fn topic_type(call: &Call, topic: &str, holders: &[Holder<'_>])
     if let Some(view) = tables.topic_directory.get(topic) {
         return Ok(message_type::of_attribute(view.message_type()));
     }
-    let key = (request::GET_TOPIC_CONFIG, String::new(), topic.to_owned());
-    let mut found = grpc
-        .remote_settings
-        .get(&key, node.now())
-        .ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() }.into());
+    let key = Setting::TopicType(topic.to_owned());
+    let kind = match grpc.remote_settings.get(&key, node.now()) {
+        Some(kind) => kind,
+        None => {
+            let response = topic_there(call, topic, holders, OrderlyGroup { exists: None }).await?;
+            let config: TopicConfig = from_slice(&response.body).map_err(unreadable)?;
+            let kind = config.attributes.get("message.type").and_then(|kind| message_type::of_attribute(kind));
+            grpc.remote_settings.put(key, node.now(), kind.unwrap_or(0))
+        }
+    };
+    Ok(Some(kind).filter(|kind| *kind != 0))
+}
+
+/// Whether an orderly group is there to consume a topic. Only a yes is cached, so that a new group counts at once.
+pub(super) async fn has_orderly_group(call: &Call, topic: &str, holders: &[Holder<'_>]) -> Result<bool, Status> {
+    let Backend { node, tables, grpc, .. } = call.backend();
+    if tables.topic_directory.get(topic).is_some() {
+        return Ok(tables.has_orderly_group(topic));
+    }
+    let key = Setting::OrderlyGroup(topic.to_owned());
+    if grpc.remote_settings.get(&key, node.now()).is_some() {
+        return Ok(true);
+    }
+    let response = topic_there(call, topic, holders, OrderlyGroup { exists: Some(true) }).await?;
+    // A broker that does not know the question takes every message group.
+    let exists = OrderlyGroup::of(&response).exists.unwrap_or(true);
+    if exists {
+        grpc.remote_settings.put(key, node.now(), 1);
+    }
+    Ok(exists)
+}
+
+/// The response to GET_TOPIC_CONFIG of the first master of a topic that gives one.
+async fn topic_there(call: &Call, topic: &str, holders: &[Holder<'_>], also: OrderlyGroup) -> Result<Command, Status> {
+    let Backend { node, grpc, .. } = call.backend();
+    let mut found = Err(BrokerError::TopicNotExist { topic: topic.into() }.into());
     let mut holders = holders.to_vec();
     holders.sort_by_cached_key(|holder| grpc.avoided.health(&holder.queues.broker_name, topic, node.now()));
     for holder in holders {
         let (Err(_), Some(Place::There(master))) = (&found, holder.place(node)) else { continue };
-        let command = Command::request(key.0).with_ext(&GetTopicConfig { topic: topic.into(), logical: None });
-        found = call.forwarder().ask(&master, command, SHORT_LIMIT_MS).await.and_then(|response| {
-            let config: TopicConfig = from_slice(&response.body).map_err(unreadable)?;
-            let kind = config.attributes.get("message.type").and_then(|kind| message_type::of_attribute(kind));
-            Ok(grpc.remote_settings.put(key.clone(), node.now(), kind.unwrap_or(0)))
-        });
+        let header = GetTopicConfig { topic: topic.into(), logical: None };
+        let command = Command::request(request::GET_TOPIC_CONFIG).with_ext(&header).with_ext(&also);
+        found = call.forwarder().ask(&master, command, SHORT_LIMIT_MS).await;
     }
-    found.map(|kind| Some(kind).filter(|kind| *kind != 0))
+    found
 }
 
 async fn group_here(Backend { node, tables, .. }: &Backend, group: &str) -> Result<Arc<GroupView>, Status> {
@@ -354,7 +387,7 @@ pub(super) async fn consume_kind(call: &Call, place: &Place, group: &str) -> Res
     let (Backend { node, grpc, .. }, Place::There(master)) = (call.backend(), place) else {
         return Ok(ConsumeKind::of(group_here(call.backend(), group).await?.config()));
     };
-    let key = (request::GET_SUBSCRIPTIONGROUP_CONFIG, master.name.clone(), group.to_owned());
+    let key = Setting::ConsumeKind { broker_name: master.name.clone(), group: group.to_owned() };
     if let Some(known) = grpc.remote_settings.get(&key, node.now()) {
         return Ok(ConsumeKind::ALL[known as usize]);
     }

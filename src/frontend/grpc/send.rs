@@ -168,7 +168,7 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
         let why = format!("topic `{topic}` does not have the type LITE, so it has no lite topics");
         return Err(Status::refusal(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
     }
-    if is_untyped && is_any(message_type::FIFO) && !keys::keep_order(&call.backend().tables, topic, &route) {
+    if is_untyped && is_any(message_type::FIFO) && !Box::pin(keys::keep_order(&call, topic, &route)).await? {
         let why = format!(
             "topic `{topic}` is not ordered, so a message group would keep no order: give it key queues with \
              `metaq topic order {topic} --fix BROKER:N`"

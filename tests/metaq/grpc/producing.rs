@@ -229,16 +229,24 @@ async fn a_send_to_a_sync_master_without_its_slave_is_not_ok() {
 }
 
 #[tokio::test]
-async fn a_broker_without_the_topic_forwards_a_message_group_whatever_its_orderly_group_consumes_there() {
+async fn a_broker_without_the_topic_takes_a_message_group_as_the_topics_broker_would() {
     let scene = Scene::start(Topics::Forwarded, "").await;
     let grouped = sending(message("a", |system| system.message_group = Some("order-1".into())));
     assert_eq!(scene.code(&grouped).await, code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE);
+
+    let begin = async |broker: usize, topic: &str| {
+        let client = scene.cluster.brokers[broker].as_ref().unwrap().client().await;
+        client.get(create_topic("Other", 1, "")).await;
+        let (consumer_group, topic) = ("in-order".into(), topic.into());
+        let commit = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(0) };
+        client.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&commit)).await;
+    };
     scene.orderly_bystander().await;
-    let here = scene.cluster.brokers[0].as_ref().unwrap().client().await;
-    here.get(create_topic("Other", 1, "")).await;
-    let (consumer_group, topic) = ("in-order".into(), "Other".into());
-    let commit = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(0) };
-    here.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&commit)).await;
+    begin(0, "Other").await;
+    begin(1, "Other").await;
+    let refusal = scene.code(&grouped).await;
+    assert_eq!(refusal, code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the orderly group consumes another topic");
+    begin(1, TOPIC).await;
     assert_eq!(scene.code(&grouped).await, code::OK);
 }
 

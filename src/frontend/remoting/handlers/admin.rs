@@ -22,7 +22,7 @@ use crate::proto::body::{
 use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{
     About, DeleteSubscriptionGroup, DeleteTopicInBroker, ForgetOffsets, GetSubscriptionGroupConfig, GetTopicConfig,
-    MasterOnly, PassedOn, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
+    MasterOnly, OrderlyGroup, PassedOn, UpdateAndCreateTopic, UpdateAndGetGroupForbidden,
 };
 use crate::proto::remoting::{Response, request, response};
 
@@ -123,10 +123,12 @@ pub async fn clean_unused_topics(call: &Call) -> Result<Response, Refused> {
 pub fn topic_config(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetTopicConfig::decode(&ext)?;
-    match call.backend.tables.topic_directory.get(&header.topic) {
-        Some(topic) => Ok(json(topic.config())),
-        None => Err(BrokerError::TopicConfigMissing { topic: header.topic.into_owned() }.into()),
-    }
+    let tables = &call.backend.tables;
+    let Some(topic) = tables.topic_directory.get(&header.topic) else {
+        return Err(BrokerError::TopicConfigMissing { topic: header.topic.into_owned() }.into());
+    };
+    let exists = OrderlyGroup::of(&call.command).exists.map(|_| tables.has_orderly_group(&header.topic));
+    Ok(json(topic.config()).with_ext(&OrderlyGroup { exists }))
 }
 
 /// UPDATE_AND_CREATE_SUBSCRIPTIONGROUP (200): creates a consumer group or changes its settings.

@@ -40,6 +40,14 @@ ext_fields! {
 }
 
 ext_fields! {
+    /// metaq's field of GET_TOPIC_CONFIG (351). A request has it to ask whether an orderly group is there to consume the
+    /// topic, and the response has the answer.
+    pub lenient struct OrderlyGroup {
+        exists: Option<bool> = "orderlyGroup",
+    }
+}
+
+ext_fields! {
     /// DELETE_SUBSCRIPTIONGROUP (207): deletes a consumer group.
     pub struct DeleteSubscriptionGroup<'a> {
         group_name: Cow<'a, str> = "groupName",
