@@ -286,7 +286,7 @@ impl World {
                     ledger.on_half(half(*offset, position, *first, *checks));
                 }
                 Record::Op { offset, named, is_rollback } if *offset >= self.saved.op.0 => {
-                    ledger.on_op(QueueOffset(*offset), named, *is_rollback)
+                    ledger.on_op(QueueOffset(*offset), named, *is_rollback, None)
                 }
                 _ => {}
             }

@@ -221,6 +221,10 @@ impl Open {
         self.halves.iter().find(|half| half.place.offset == offset).map(|half| half.send)
     }
 
+    fn send_after(&self, send: QueueOffset) -> Option<QueueOffset> {
+        self.halves.iter().map(|half| half.send).find(|later| *later > send)
+    }
+
     /// The highest offset of a half message. A copy of an earlier send can lie behind the current one.
     fn last(&self) -> QueueOffset {
         self.halves.iter().map(|half| half.place.offset).max().unwrap_or(self.first)
@@ -350,7 +354,18 @@ impl HalfLedger {
     pub fn rollback_op_of(&self, half: QueueOffset, named: QueueOffset) -> Vec<QueueOffset> {
         let Some(open) = self.open.get(&half) else { return Vec::new() };
         let send = open.send_of(named).unwrap_or(named);
-        open.halves.iter().take_while(|half| half.send <= send).map(|half| half.place.offset).collect()
+        let known = open.halves.iter().take_while(|half| half.send <= send).map(|half| half.place.offset);
+        if open.order_key.is_none() || self.halves.contains_key(&open.first) {
+            return known.collect();
+        }
+        // After a restart, only a copy tells of the first send, and recovery finds the turn by that send.
+        BTreeSet::from_iter(known.chain([open.first, send])).into_iter().collect()
+    }
+
+    /// The turn that an ordered transaction has after that rollback, if it stays open. Its op record tells recovery.
+    pub(crate) fn turn_after_rollback(&self, half: QueueOffset, named: QueueOffset) -> Option<QueueOffset> {
+        let open = self.open.get(&half).filter(|open| open.order_key.is_some())?;
+        open.send_after(open.send_of(named).unwrap_or(named))
     }
 
     /// The offset of the latest send of the transaction whose current half message is `half`.
@@ -379,7 +394,9 @@ impl HalfLedger {
         if let Some(open) = self.open.get(&half) {
             self.ended.remember(open.id.clone(), Decision::Rollback, open.first..=last, op.position);
         }
-        listed.iter().for_each(|half| self.remove_sends_up_to(*half));
+        for half in listed {
+            self.roll_back(*half, None);
+        }
         // The progress may have passed the listed half messages already, and must not go back.
         self.on_op_stored(op.offset, last.max(half));
     }
@@ -444,17 +461,18 @@ impl HalfLedger {
     }
 
     /// During recovery: closes the transactions of the half messages that an op record lists. A rollback leaves their
-    /// later sends open.
-    pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset], is_rollback: bool) {
+    /// later sends open, and may give them a new `turn`.
+    pub fn on_op(&mut self, op: QueueOffset, named: &[QueueOffset], is_rollback: bool, turn: Option<QueueOffset>) {
+        let mut last = named.iter().copied().max().unwrap_or_default();
         for half in named {
             if is_rollback {
-                self.pass_turn_of(*half);
-                self.remove_sends_up_to(*half);
+                // The next recovery needs this record for as long as it reads a copy that shows the ended turn.
+                last = last.max(self.roll_back(*half, turn).unwrap_or_default());
             } else if let Some(transaction) = self.halves.get(half).copied() {
                 self.remove(transaction);
             }
         }
-        self.on_op_stored(op, named.iter().copied().max().unwrap_or_default());
+        self.on_op_stored(op, last);
     }
 
     /// During recovery: handles a committed message at `position`. If it follows the half message of a transaction that
@@ -563,39 +581,29 @@ impl HalfLedger {
         self.open.insert(half, open);
     }
 
-    /// During recovery: a rollback has ended the send `ended`. If only a later send's copy has told of it, that
-    /// transaction's turn passes to its oldest known send.
-    fn pass_turn_of(&mut self, ended: QueueOffset) {
-        if self.halves.contains_key(&ended) {
-            return;
-        }
-        let Some((&(key, _), &shown_by)) = self.turns.iter().find(|((_, first), _)| *first == ended) else { return };
-        let Some(open) = self.halves.get(&shown_by).and_then(|half| self.open.get_mut(half)) else { return };
-        let Some(later) = open.halves.iter().find(|known| known.send > ended) else { return };
-        open.first = later.send;
-        self.turns.remove(&(key, ended));
-        self.turns.insert((key, later.send), shown_by);
-    }
-
-    /// Removes the send to which the half message `named` belongs, its transaction's earlier sends, and their copies.
-    fn remove_sends_up_to(&mut self, named: QueueOffset) {
-        let Some(half) = self.halves.get(&named).copied() else { return };
-        let Some(open) = self.open.get_mut(&half) else { return };
+    /// Ends the send to which the half message `named` belongs, its transaction's earlier sends, and their copies. If a
+    /// later send stays open, it gets the transaction's turn, and this returns the current half message.
+    ///
+    /// `turn` is that later send, which recovery may not have read.
+    fn roll_back(&mut self, named: QueueOffset, turn: Option<QueueOffset>) -> Option<QueueOffset> {
+        let by_turn = || self.turns.iter().find(|((_, first), _)| *first == named).map(|(_, shown_by)| shown_by);
+        let half = *self.halves.get(&named).or_else(|| self.halves.get(by_turn()?))?;
+        let open = self.open.get_mut(&half)?;
         let send = open.send_of(named).unwrap_or(named);
-        let ended = open.halves.partition_point(|known| known.send <= send);
-        let Some(later) = open.halves.get(ended) else {
+        let Some(later) = open.send_after(send) else {
             self.remove(half);
-            return;
+            return None;
         };
         crate::sometimes!("a rollback left a later send open");
         if let Some(turn) = open.turn() {
             self.turns.remove(&turn);
         }
-        open.first = later.send;
+        open.first = turn.unwrap_or(later);
         self.turns.extend(open.turn().map(|turn| (turn, open.turn_shown_by)));
-        for known in open.halves.drain(..ended) {
+        for known in open.halves.extract_if(.., |known| known.send <= send) {
             self.halves.remove(&known.place.offset);
         }
+        Some(half)
     }
 
     fn remove(&mut self, half: QueueOffset) -> Option<Open> {

@@ -326,8 +326,48 @@ fn a_repeated_transaction_keeps_its_turn_at_a_restart() {
     restarted.on_half(ordered("placed", 2));
     restarted.on_half(Half { first: Some(QueueOffset(2)), turn, ..ordered("placed", 3) });
     assert_eq!([1, 3].map(|half| restarted.has_earlier(QueueOffset(half))), [true, false]);
+}
 
-    restarted.on_op(QueueOffset(0), &[QueueOffset(0)], true);
-    let waiting = [1, 3].map(|half| restarted.has_earlier(QueueOffset(half)));
-    assert_eq!(waiting, [false, true], "a rollback of the first send takes its turn with it");
+/// After a restart that reads from "paid" at 2. "placed" has unread sends before that, one at 3, and its copy at 4.
+fn restarted_behind_the_first_sends() -> HalfLedger {
+    let ordered = |key, offset| Half { order_key: Some(7), ..half(key, offset, 0) };
+    let mut ledger = ledger();
+    ledger.on_half(ordered("paid", 2));
+    ledger.on_half(ordered("placed", 3));
+    ledger.on_half(Half { first: Some(QueueOffset(3)), turn: Some(QueueOffset(0)), ..ordered("placed", 4) });
+    ledger
+}
+
+#[test]
+fn the_rollback_of_an_unread_send_ends_its_turn_for_good() {
+    let waiting = |ledger: &HalfLedger| [2, 4].map(|half| ledger.has_earlier(QueueOffset(half)));
+    for named in [0, 1].map(QueueOffset) {
+        let mut running = restarted_behind_the_first_sends();
+        let listed = running.rollback_op_of(QueueOffset(4), named);
+        let turn = running.turn_after_rollback(QueueOffset(4), named);
+        running.on_rolled_back(QueueOffset(4), &listed, op(0));
+        assert_eq!(waiting(&running), [false, true]);
+
+        let mut restarted = restarted_behind_the_first_sends();
+        restarted.on_op(QueueOffset(0), &listed, true, turn);
+        restarted.on_read_to(QueueOffset(5));
+        assert_eq!(waiting(&restarted), [false, true]);
+        assert_eq!(restarted.progress().op, QueueOffset(0), "the next restart reads the rollback too");
+    }
+}
+
+#[test]
+fn a_rollback_passes_the_turn_to_a_send_that_a_restart_does_not_read() {
+    let mut running = ledger();
+    for (offset, key) in (0..).zip(["placed", "placed", "paid", "placed"]) {
+        running.on_half(Half { order_key: Some(7), ..half(key, offset, 0) });
+    }
+    running.on_put_again(QueueOffset(3), place(4), true);
+    let listed = running.rollback_op_of(QueueOffset(4), QueueOffset(0));
+    let turn = running.turn_after_rollback(QueueOffset(4), QueueOffset(0));
+
+    let mut restarted = restarted_behind_the_first_sends();
+    restarted.on_op(QueueOffset(0), &listed, true, turn);
+    assert_eq!([2, 4].map(|half| restarted.has_earlier(QueueOffset(half))), [true, false]);
+    assert_eq!(restarted.turn_of(QueueOffset(4)), Some(QueueOffset(1)));
 }

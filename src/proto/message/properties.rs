@@ -59,7 +59,8 @@ pub(crate) const TRANSACTION_RECEIPT: &str = "TRAN_RECEIPT";
 pub(crate) const TRANSACTION_SENDER: &str = "TRAN_SENDER";
 /// The key by which a half message's transaction waits for earlier ones. The commit removes it. metaq only.
 pub(crate) const TRANSACTION_ORDER_KEY: &str = "TRAN_ORDER_KEY";
-/// On the copy of a half message with an order key: the queue offset of its transaction's first half message.
+/// On the copy of a half message with an order key: the queue offset of its transaction's first half message. On a
+/// rollback's op record: that offset from then on.
 pub(crate) const TRANSACTION_TURN: &str = "TRAN_TURN";
 /// Marks a waiting timed message whose id the application has chosen, and may use again after a recall.
 pub(crate) const CHOSEN_ID: &str = "CHOSEN_ID";

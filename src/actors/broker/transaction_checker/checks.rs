@@ -281,7 +281,7 @@ impl State {
             restore::push((&self.node, &self.log), &mut self.queues, batch, group, &copy, tags_code)?;
         }
         let named = self.ledger.as_ref().map_or(Vec::new(), |ledger| ledger.op_of(half));
-        let op = self.push_op(batch, group, &named, OP_FLAG_ROLLBACK).inspect_err(|_| {
+        let op = self.push_op(batch, group, &named, OP_FLAG_ROLLBACK, None).inspect_err(|_| {
             batch.bytes.truncate(bytes);
             batch.items.truncate(items);
         })?;

@@ -201,9 +201,13 @@ impl State {
             // name.
             return Err(BrokerError::TopicNotExist { topic: end.id.real_topic().to_owned() });
         }
-        let (mut listed, flag) = match decision {
-            Decision::Rollback => (ledger.rollback_op_of(half, end.offset), OP_FLAG_ROLLBACK),
-            _ => (ledger.op_of(half), 0),
+        let (mut listed, flag, turn) = match decision {
+            Decision::Rollback => (
+                ledger.rollback_op_of(half, end.offset),
+                OP_FLAG_ROLLBACK,
+                ledger.turn_after_rollback(half, end.offset),
+            ),
+            _ => (ledger.op_of(half), 0, None),
         };
         if listed.is_empty() {
             listed.push(end.offset);
@@ -218,7 +222,7 @@ impl State {
             _ => Ok(None),
         };
         let unit = unit.and_then(|counters| {
-            let op = self.push_op(&mut writes.batch, group, &listed, flag).map_err(not_written)?;
+            let op = self.push_op(&mut writes.batch, group, &listed, flag, turn).map_err(not_written)?;
             Ok((counters, op))
         });
         match unit {

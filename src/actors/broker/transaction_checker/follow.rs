@@ -32,6 +32,8 @@ struct Op {
     position: PhysicalOffset,
     named: Vec<QueueOffset>,
     is_rollback: bool,
+    /// The turn of an ordered transaction that a rollback has left open.
+    turn: Option<QueueOffset>,
 }
 
 impl State {
@@ -98,7 +100,7 @@ impl State {
         for named in missing.chunks(HALVES_PER_OP_MAX) {
             let mut batch = AppendBatch::default();
             let group = batch.next_group();
-            let Ok(item) = self.push_op(&mut batch, group, named, 0) else { return };
+            let Ok(item) = self.push_op(&mut batch, group, named, 0, None) else { return };
             let outcome = self.append(batch).await.stored(item);
             if let (Ok(stored), Some(ledger)) = (&outcome, &mut self.ledger) {
                 ledger.on_paid(stored.queue_offset, named);
@@ -135,11 +137,11 @@ fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> R
     let to = halves.stored_end();
     let end = each_half(node, log, &halves, from.half..to, &mut skipped, &mut |read| {
         while ops.front().is_some_and(|op| op.position < read.half.place.position) {
-            ops.pop_front().iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback));
+            ops.pop_front().iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback, op.turn));
         }
         ledger.on_half(with_age(node, read, None));
     })?;
-    ops.iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback));
+    ops.iter().for_each(|op| ledger.on_op(op.offset, &op.named, op.is_rollback, op.turn));
     ledger.on_read_to(end);
     tables.submit(skipped);
     Ok(ledger)
@@ -233,6 +235,8 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
                         position: entry.physical,
                         named: named_by_op(view.body()),
                         is_rollback,
+                        turn: properties::find_number(&view.properties(), properties::TRANSACTION_TURN)
+                            .map(QueueOffset),
                     });
                 }
                 // The transactions that this op record ended count as open, and are back-checked again.

@@ -33,7 +33,7 @@ use crate::broker::BrokerError;
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{Decision, HalfLedger, OP_PROPERTIES, OP_TAG, Place, Progress, op_body};
 use crate::env::{Canary, Millis, Point, debug_invariant, pause_point};
-use crate::proto::message::{NewRecord, hash, system};
+use crate::proto::message::{NewRecord, hash, properties, system};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
 
@@ -421,8 +421,11 @@ impl State {
         group: GroupId,
         halves: &[QueueOffset],
         flag: i32,
+        turn: Option<QueueOffset>,
     ) -> Result<usize, Unmoved> {
         let body = op_body(halves);
+        let turn = turn.map(|turn| turn.0.to_string());
+        let edit = turn.as_deref().map(|turn| properties::Edit::Set(properties::TRANSACTION_TURN, turn));
         let op = NewRecord {
             topic: system::TRANS_OP_HALF_TOPIC,
             queue_id: 0,
@@ -435,7 +438,7 @@ impl State {
             prepared_transaction_offset: 0,
             body: body.as_bytes(),
             properties: OP_PROPERTIES,
-            edits: &[],
+            edits: edit.as_slice(),
         };
         restore::push((&self.node, &self.log), &mut self.queues, batch, group, &op, hash::tags_code(OP_TAG))?;
         Ok(batch.items.len() - 1)
