@@ -130,6 +130,12 @@ pub fn store_failure(error: &StoreError) -> BrokerError {
         StoreError::Refused { refusal: Refusal::NoSegment | Refusal::NotReplicated, .. } => {
             BrokerError::StoreFailed { what }
         }
+        // Their reasons have the path of a queue's file, which may name another user's topic or group.
+        StoreError::Refused { refusal: Refusal::QueueFiles | Refusal::Poisoned, .. } => {
+            BrokerError::ServiceNotAvailable {
+                disk: "a write or fsync of the store has failed, see `metaq cluster health`".into(),
+            }
+        }
         StoreError::Refused { .. } => BrokerError::ServiceNotAvailable { disk: what },
         // The topic was deleted while the request was in flight. This code makes clients refresh their route.
         StoreError::QueueDeleted { topic, .. } => BrokerError::TopicNotExist { topic: topic.to_string() },

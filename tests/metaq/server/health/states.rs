@@ -44,7 +44,7 @@ async fn a_log_without_a_next_segment_fails_with_the_producers_reason_until_it_h
 }
 
 #[tokio::test]
-async fn a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say() {
+async fn a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say_and_only_health_names_the_file() {
     let cluster = Server::start_nameserver(&[]);
     let (env, faults) = failing_world();
     let broker = start_broker_in(&env, &cluster, "flushDiskType=SYNC_FLUSH\n").await;
@@ -55,9 +55,8 @@ async fn a_failed_fsync_is_the_first_thing_that_health_and_the_remark_say() {
     let answer = client.ask(send_command("Orders", "b", &[])).await;
     let remark = answer.remark.unwrap();
     assert_eq!(answer.code, response::SERVICE_NOT_AVAILABLE);
-    assert!(remark.starts_with("cannot fsync ") && !remark.contains("disk is full"), "{remark}");
-    let reason = remark.strip_suffix("; service not available now").unwrap();
-    assert_eq!(health_says(&cluster, &broker.address().to_string(), reason).await, failed());
+    assert!(remark.starts_with("a write or fsync of the store has failed") && !remark.contains('/'), "{remark}");
+    assert_eq!(health_says(&cluster, &broker.address().to_string(), "cannot fsync ").await, failed());
 }
 
 #[tokio::test]
