@@ -141,9 +141,15 @@ pub fn copied_number(view: &RecordView<'_>) -> Option<u64> {
 
 /// Where the recall or the message with a chosen id at offset `number` of the timer topic was stored before any roll.
 pub(crate) fn first_number(text: &str, number: QueueOffset) -> QueueOffset {
-    // The rolls of 0.7.0 name only the copy before.
-    let names = [properties::TIMER_FIRST_OFFSET, properties::TIMER_QUEUE_OFFSET];
-    names.into_iter().find_map(|name| properties::find_number(text, name)).map_or(number, QueueOffset)
+    if let Some(first) = properties::find_number(text, properties::TIMER_FIRST_OFFSET) {
+        return QueueOffset(first);
+    }
+    // The rolls of 0.7.0 name only the copy before. A message that it has rolled twice may be older than any recall.
+    let rolls: u64 = properties::find_number(text, properties::TIMER_ROLL_TIMES).unwrap_or(0);
+    if rolls > 1 && properties::find(text, properties::TIMER_DEL_UNIQKEY).is_none() {
+        return QueueOffset(0);
+    }
+    properties::find_number(text, properties::TIMER_QUEUE_OFFSET).map_or(number, QueueOffset)
 }
 
 /// Whether a recall that was [first stored](first_number) at `recall` cancels the message of its name at `number`. A later
@@ -251,6 +257,8 @@ mod tests {
         assert!(is_cancelled(chosen, before, recall) && !is_cancelled(chosen, after, recall));
         assert!(is_cancelled("", after, recall), "a late retry with a generated id");
         assert!(is_cancelled(&format!("{chosen}TIMER_QUEUE_OFFSET\u{1}0\u{2}"), after, recall), "rolled by 0.7.0");
+        let twice = format!("{chosen}TIMER_QUEUE_OFFSET\u{1}2\u{2}TIMER_ROLL_TIMES\u{1}2\u{2}");
+        assert!(is_cancelled(&twice, QueueOffset(3), recall), "rolled twice by 0.7.0");
 
         for text in [chosen, "TIMER_OUT_MS\u{1}1\u{2}TIMER_DEL_UNIQKEY\u{1}T+K\u{2}"] {
             let mut bytes = Vec::new();

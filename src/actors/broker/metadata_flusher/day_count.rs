@@ -14,11 +14,15 @@ use crate::env::{BoxFuture, Millis, offload};
 pub(super) struct DayCount {
     /// Yields the messages of today that this broker's counters lack.
     running: Option<BoxFuture<'static, u64>>,
+    midnight: Millis,
 }
 
 impl DayCount {
     pub(super) fn on_sample(&mut self, arguments: &FlusherArguments, midnight: Millis) {
         let statistics = &arguments.node.statistics;
+        if std::mem::replace(&mut self.midnight, midnight) != midnight {
+            self.running = None;
+        }
         if self.running.is_none() && arguments.tables.is_master() {
             self.running = statistics.own_puts_today().map(|own| count(arguments, midnight, own));
         }
