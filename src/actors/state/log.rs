@@ -126,16 +126,16 @@ impl Log {
 /// Converts a store error to the error for the client. A full or failed disk makes the client try another broker.
 pub fn store_failure(error: &StoreError) -> BrokerError {
     let what = error.to_string();
+    let unavailable = |why| BrokerError::ServiceNotAvailable { disk: format!("{why}, see `metaq cluster health`") };
     match error {
         StoreError::Refused { refusal: Refusal::NoSegment | Refusal::NotReplicated, .. } => {
             BrokerError::StoreFailed { what }
         }
-        // Their reasons have the path of a queue's file, which may name another user's topic or group.
-        StoreError::Refused { refusal: Refusal::QueueFiles | Refusal::Poisoned, .. } => {
-            BrokerError::ServiceNotAvailable {
-                disk: "a write or fsync of the store has failed, see `metaq cluster health`".into(),
-            }
+        // These two reasons have the path of a queue's file, which may name another user's topic or group.
+        StoreError::Refused { refusal: Refusal::Poisoned, .. } => {
+            unavailable("a write or fsync of the store has failed")
         }
+        StoreError::Refused { refusal: Refusal::QueueFiles, .. } => unavailable("cannot write consume queues"),
         StoreError::Refused { .. } => BrokerError::ServiceNotAvailable { disk: what },
         // The topic was deleted while the request was in flight. This code makes clients refresh their route.
         StoreError::QueueDeleted { topic, .. } => BrokerError::TopicNotExist { topic: topic.to_string() },

@@ -103,7 +103,7 @@ async fn a_read_only_disk_refuses_sends_and_serves_reads() {
         let unavailable = |answer: &Command| answer.code == response::SERVICE_NOT_AVAILABLE;
         let send = send_command("Orders", "new", &[]);
         // The queues' files may be first to fail; the log is the more serious reason, and is told once it is known.
-        let told = |answer: &Command| answer.remark.as_ref().is_some_and(|remark| remark.contains("commitlog"));
+        let told = |answer: &Command| answer.remark.as_ref().is_some_and(|remark| remark.contains("fsync"));
         eventually(async || Some(client.ask(send.clone()).await).filter(|answer| unavailable(answer) && told(answer)))
             .await;
         assert!(unavailable(&client.ask(send).await), "it stays unwritable");
