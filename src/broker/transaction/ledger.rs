@@ -363,6 +363,8 @@ impl HalfLedger {
     }
 
     /// The turn that an ordered transaction has after that rollback, if it stays open. Its op record tells recovery.
+    ///
+    /// A restart knows the first send and those that it reads. So of three open sends, it may pass over the second.
     pub(crate) fn turn_after_rollback(&self, half: QueueOffset, named: QueueOffset) -> Option<QueueOffset> {
         let open = self.open.get(&half).filter(|open| open.order_key.is_some())?;
         open.send_after(open.send_of(named).unwrap_or(named))
@@ -394,8 +396,11 @@ impl HalfLedger {
         if let Some(open) = self.open.get(&half) {
             self.ended.remember(open.id.clone(), Decision::Rollback, open.first..=last, op.position);
         }
-        for half in listed {
-            self.roll_back(*half, None);
+        for named in listed {
+            // A send takes its copies with it, and to look for those again would search all turns.
+            if self.halves.contains_key(named) || self.turn_of(half) == Some(*named) {
+                self.roll_back(*named, None);
+            }
         }
         // The progress may have passed the listed half messages already, and must not go back.
         self.on_op_stored(op.offset, last.max(half));
