@@ -192,4 +192,13 @@ mod tests {
         assert!(!question.is_due(4, &moved, 899) && question.is_due(4, &moved, 900));
         assert!(!question.is_due(4, &seen, HOLD_MS - 1) && question.is_due(4, &seen, HOLD_MS));
     }
+
+    #[test]
+    fn commits_that_exceed_a_page_are_counted_and_left_out() {
+        let mut offsets = OffsetTable::new(500, 100);
+        offsets.await_save(&"g".repeat(PAGE_BYTES), "Orders", &mut Vec::new());
+        offsets.await_save("billing", "Orders", &mut Vec::new());
+        assert!(Commits::of(&offsets, Some(0)) == Commits { count: 2, entries: None });
+        assert_eq!(Commits::of(&offsets, Some(1)).entries.map(|entries| entries.len()), Some(1));
+    }
 }

@@ -48,6 +48,12 @@ pub(crate) use security::{new_inner_credentials, share_with_nameserver};
 pub(crate) use settings::preview_settings;
 
 #[cfg(all(test, feature = "tokio"))]
+pub(crate) mod for_tests;
+#[cfg(all(test, feature = "tokio"))]
+pub(crate) mod faults_for_tests;
+#[cfg(test)]
+pub(crate) mod members_for_tests;
+#[cfg(all(test, feature = "tokio"))]
 mod panic_tests;
 #[cfg(all(test, feature = "tokio"))]
 mod tests;

@@ -226,3 +226,18 @@ fn forgettable(overview: &Overview, named: &Named, mut ids: Vec<u64>) -> Result<
     ids.dedup();
     Ok(ids)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::remoting::Command;
+
+    #[test]
+    fn mqadmin_may_ask_for_an_election_and_an_apache_broker_may_not() {
+        let decode = |command: &Command| Request::decode(command.code, &command.ext_fields().unwrap(), &[]).unwrap();
+        let of_broker = Command::request(request::CONTROLLER_ELECT_MASTER).with("brokerId", "2");
+        assert!(decode(&of_broker).is_err());
+        let of_mqadmin = of_broker.with("designateElect", "true");
+        assert!(matches!(decode(&of_mqadmin), Ok(Request::Elect { id: Some(2), .. })));
+    }
+}

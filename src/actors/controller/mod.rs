@@ -318,3 +318,33 @@ impl ControllerHandle {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::real;
+    use crate::server::members_for_tests::{HANG_LIMIT, closing_peer};
+
+    /// The broker sends no other heartbeat meanwhile, so it would count as dead.
+    #[tokio::test]
+    async fn a_heartbeat_is_not_held_for_longer_than_the_controllers_timeout_allows() {
+        let env = real::env();
+        let folder = tempfile::tempdir().unwrap();
+        let listens_on = closing_peer().await;
+        let setup = Setup {
+            env: env.clone(),
+            folder: folder.path().to_owned(),
+            peers: vec![listens_on.to_string()],
+            listens_on,
+            observer: None,
+            founding: Founding::default(),
+        };
+        let options = Options { timeout_ms: 100, spreads_masters: false, has_inner_credentials: false };
+        let controller = ControllerHandle::start(setup, options).await.unwrap();
+
+        let heartbeat = Heartbeat { name: "broker-a".to_owned(), wait_ms: 3_600_000, ..Heartbeat::default() };
+        let answer = env.clock.timeout(HANG_LIMIT, controller.heartbeat(ConnectionId(1), heartbeat)).await;
+        assert!(matches!(answer, Some(Ok(_))));
+        controller.stop().await;
+    }
+}

@@ -120,3 +120,23 @@ fn override_own(InEffect { settings, warnings }: &mut InEffect, of_group: &Value
 fn files(root: &Path) -> [PathBuf; 2] {
     [".bak", ""].map(|suffix| root.join("config").join(format!("{}{suffix}", Content::NAME)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::broker::BrokerSettings;
+
+    #[test]
+    fn a_member_keeps_only_its_own_timeouts_if_those_of_its_group_conflict_with_them() {
+        let mut own = InEffect { settings: BrokerSettings::default(), warnings: Vec::new() };
+        own.settings.config.enable_failover = true;
+        own.settings.config.broker_heartbeat_interval = 100;
+        own.settings.config.ha_max_time_slave_not_catchup = 1_000;
+        let of_group = [("brokerHeartbeatInterval", "900"), ("fileReservedTime", "720")];
+
+        override_own(&mut own, &Values::from(of_group.map(|(key, value)| (key.to_owned(), value.to_owned()))));
+
+        let config = &own.settings.config;
+        assert_eq!((config.broker_heartbeat_interval, config.file_reserved_time), (100, 720));
+    }
+}

@@ -403,3 +403,59 @@ impl Following {
         self.ha.env().clock.monotonic_ms()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ha::part_buffer::PartBuffer;
+    use crate::proto::PhysicalOffset;
+    use crate::proto::ha::member::Hello;
+    use crate::proto::ha::switch::{Epoch, MasterHandshake};
+    use crate::server::members_for_tests::{RECORD_SIZE, TestBroker, record};
+    use crate::store::Split;
+    use crate::store::epoch::Epochs;
+
+    /// A member with two confirmed records of epoch 1 meets the master of epoch 2, which has only the first `shared` of
+    /// them. Returns the position from which the member gives its log up, if it does.
+    async fn given_up(shared: u64, forced_epoch: i32) -> Option<PhysicalOffset> {
+        let broker = TestBroker::member().await;
+        let ha = broker.backend.replication.ha.clone();
+        let writer = broker.backend.log.writer.clone();
+        let first = Epoch { number: 1, start: PhysicalOffset(0) };
+        let mut own = Epochs::default();
+        own.push(first);
+        ha.save_epochs(own).await.unwrap();
+        let mut bytes = PartBuffer::default();
+        bytes.extend(&[record(0), record(1)].concat());
+        let confirmed = Some(PhysicalOffset(2 * RECORD_SIZE));
+        writer.replicate(PhysicalOffset(0), bytes, confirmed, Split::Nowhere).await.unwrap().result.unwrap();
+
+        let hello = Hello { epoch: 2, id: 1, start: 1, lost_before: 0 };
+        let followed = Followed { hello, unsure_epoch: 2, forced_epoch, is_in_set: false, has_pending_levels: false };
+        let following = Following {
+            ha,
+            writer,
+            broker_id: 1,
+            followed: Some(followed),
+            master: Leader { ha_address: String::new(), address: None },
+            stop: Arc::default(),
+            corruption: MasterCorruption::default(),
+            lost_before: AtomicU64::new(0),
+        };
+        let end = PhysicalOffset(shared * RECORD_SIZE);
+        let second = Epoch { number: 2, start: end };
+        let epochs = if shared == 0 { vec![second] } else { vec![first, second] };
+        let reconciled = following.reconcile(&MasterHandshake { end, epochs }).await;
+        assert!(matches!(reconciled, Err(End::Refused(_))), "{reconciled:?}");
+        let from = following.ha.left_behind();
+        broker.stop().await;
+        from
+    }
+
+    #[tokio::test]
+    async fn a_member_gives_up_a_confirmed_tail_for_its_master_but_its_whole_log_only_after_a_forced_election() {
+        assert_eq!(given_up(1, 0).await, Some(PhysicalOffset(RECORD_SIZE)));
+        assert_eq!(given_up(0, 0).await, None);
+        assert_eq!(given_up(0, 2).await, Some(PhysicalOffset(0)));
+    }
+}

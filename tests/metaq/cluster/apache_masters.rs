@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use metaq::actors::ha::FollowState;
-use metaq::env::real;
+use metaq::broker::offsets::Who;
+use metaq::env::{Millis, real};
 use metaq::proto::PhysicalOffset;
-use metaq::proto::body::{KvTable, TopicConfig, TopicConfigSerializeWrapper, to_vec};
+use metaq::proto::body::{KvTable, SubscriptionGroupWrapper, TopicConfig, TopicConfigSerializeWrapper, to_vec};
 use metaq::proto::ha::plain::{DataHeader, REPORT_SIZE};
 use metaq::proto::remoting::requests::RegisterBrokerResponse;
 use metaq::proto::remoting::{Response, own_request, request};
@@ -15,6 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::replication::send_many;
+use super::split_batches::push_record;
 use crate::support::{ANY, Broker, ClientService, Server, bodies, eventually, free_port, set_flags};
 
 const FILE: usize = 16384;
@@ -224,4 +226,45 @@ async fn a_slave_of_an_apache_master_logs_that_it_follows_and_does_not_warn() {
     slave.process.wait_for("this slave follows its master, with Apache's protocol");
     let log = slave.process.log();
     assert!(!log.contains("does not follow"), "{log}");
+}
+
+#[tokio::test]
+async fn a_slave_copies_the_consume_modes_of_an_apache_master_and_half_a_batch_at_the_end_of_its_log() {
+    let mut log = Vec::new();
+    push_record(&mut log, 0, b"the rest is lost", true);
+    let apache = Apache::start().await;
+    apache.holds(0, &log);
+    let modes = r#"{"messageRequestModeMap":{"Orders":{"cg":{"topic":"Orders","consumerGroup":"cg","mode":"POP"}}}}"#;
+    for (code, body) in [
+        (request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG, to_vec(&SubscriptionGroupWrapper::default())),
+        (request::GET_ALL_MESSAGE_REQUEST_MODE, modes.as_bytes().to_vec()),
+    ] {
+        apache.service.answers(code, Some(Response::success().with_body(body)));
+    }
+    let slave = Broker::start(&apache.slave_settings().await).await;
+    eventually(async || slave.handle().ha_status().end == log.len() as u64).await;
+    let saved = slave.directory().join("config/messageRequestMode.json");
+    eventually(async || std::fs::read_to_string(&saved).is_ok_and(|saved| saved.contains("POP"))).await;
+    slave.stop().await;
+}
+
+/// An Apache master numbers the new topic's messages from 0 again, so a group would skip the first ones.
+#[tokio::test]
+async fn a_promoted_slave_drops_the_offsets_of_a_topic_that_its_master_has_deleted_and_created_again() {
+    let mut log = Vec::new();
+    for offset in [0, 1, 2, 0, 1, 2] {
+        push_record(&mut log, offset, b"an order", false);
+    }
+    let apache = Apache::start().await;
+    apache.holds(0, &log);
+    let slave = Broker::start(&apache.slave_settings().await).await;
+    let backend = slave.backend();
+    eventually(async || slave.handle().ha_status().end == log.len() as u64).await;
+    // The master's offsets cannot be fetched, so the slave still has this one of the deleted topic.
+    backend.tables.offsets().commit("cg", ("Orders", 0), 2, (Who::Other, None), Millis(0), &mut Vec::new());
+
+    backend.promote(true, true).await.unwrap();
+
+    assert_eq!(backend.tables.offsets().committed_offset("cg", "Orders", 0), None);
+    slave.stop().await;
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use metaq::proto::body::{LockBatchRequestBody, to_vec};
 use metaq::proto::remoting::{Command, Language, request, response};
 
-use crate::support::{Broker, Client, commit_offset, query_offset};
+use crate::support::{Broker, Client, Cluster, commit_offset, eventually, query_offset};
 
 /// How many of the queues of `Orders` a client is given.
 async fn lock(client: &Client, id: &str, queues: i32) -> usize {
@@ -38,6 +38,13 @@ async fn locks_survive_a_restart() {
     let b = broker.client().await;
     assert_eq!(lock(&b, "b", 3).await, 1);
     assert_eq!(lock(&a, "a", 3).await, 2, "whoever held them goes on at once");
+}
+
+#[tokio::test]
+async fn a_sync_master_without_its_slave_grants_locks_once_a_nameserver_confirms_it() {
+    let cluster = Cluster::start(1, "brokerRole=SYNC_MASTER\n").await;
+    let client = cluster.broker(0).client().await;
+    eventually(async || lock(&client, "a", 1).await == 1).await;
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::store::support::copy_tree;
-use crate::support::{Broker, bodies, eventually, free_port, send_command};
+use crate::support::{Broker, bodies, eventually, free_port, send_command, update_settings};
 
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
 /// For a master that takes sends while its slave is away.
@@ -85,6 +85,21 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
 
     slave.stop().await;
     master.stop().await;
+}
+
+/// After a power cut it would otherwise acknowledge sends alone.
+#[tokio::test]
+async fn a_master_saves_that_it_waits_for_a_slave_once_one_has_caught_up() {
+    let master = master("").await;
+    let replication = &master.backend().replication;
+    // A change of its settings saves the rule too. A promotion must not read that as "needs no slave".
+    master.client().await.get(update_settings("brokerRole=MASTER")).await;
+    assert_eq!(replication.group.get().nodes_needed, 0);
+
+    let _slave = Broker::start(&slave_settings(&master, 1).await).await;
+    let file = master.directory().join("config/replicaGroup.json");
+    let saved = || serde_json::from_slice::<serde_json::Value>(&std::fs::read(&file).ok()?).ok();
+    eventually(async || saved().is_some_and(|group| group["nodesNeeded"] == 2)).await;
 }
 
 #[tokio::test]

@@ -94,6 +94,11 @@ fn is_refused_by(verdicts: &[Option<bool>]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::env::{BoxFuture, Clock, Millis};
+    use crate::proto::body::peers::PeerRefusal;
+    use crate::proto::body::to_vec;
+    use crate::proto::controller::{Group, Member};
+    use crate::server::members_for_tests::{ScriptedPeer, TestBroker, until};
 
     #[test]
     fn a_certificate_counts_as_refused_if_a_member_refuses_it_and_none_accepts_it() {
@@ -101,5 +106,49 @@ mod tests {
         assert!(is_refused_by(&[None, Some(false)]));
         assert!(!is_refused_by(&[Some(true), Some(false)]));
         assert!(!is_refused_by(&[None, None]));
+    }
+
+    /// Shortens the pause between two rounds of asking.
+    struct Hurried(Arc<dyn Clock>);
+
+    impl Clock for Hurried {
+        fn now(&self) -> Millis {
+            self.0.now()
+        }
+
+        fn monotonic(&self) -> Duration {
+            self.0.monotonic()
+        }
+
+        fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
+            self.0.sleep(if duration == ASK_EVERY { Duration::from_millis(5) } else { duration })
+        }
+    }
+
+    #[tokio::test]
+    async fn a_member_asks_the_others_over_lasting_connections_and_is_unfit_if_they_refuse_it() {
+        let broker = TestBroker::member().await;
+        let node = &broker.backend.node;
+        let refusal = PeerRefusal { address: node.route_address(), is_tls: true, why: String::new() };
+        let report = to_vec(&PeerReport { refusals: vec![refusal], ..PeerReport::default() });
+        let (other, address) = ScriptedPeer::start(move |_| report.clone()).await;
+        let members = [(2, Member { address, ..Member::default() })].into();
+        node.member().unwrap().take_group(Group { members, ..Group::default() });
+        let certificate = OwnCertificate { is_refused: Arc::default() };
+        assert_eq!(certificate.fitness(node), Fitness::Fit);
+
+        let mut env = node.env.clone();
+        env.clock = Arc::new(Hurried(Arc::clone(&env.clock)));
+        spawn(keep_asking(env, Arc::downgrade(node), Arc::downgrade(&certificate.is_refused)));
+
+        until(|| certificate.fitness(node) == Fitness::InvalidCertificate).await;
+        until(|| {
+            let mut asked = other.asked.lock().clone();
+            asked.retain(|(code, _)| *code == own_request::PROBE_PEERS);
+            matches!(asked[..], [.., before, last] if before == last)
+        })
+        .await;
+        drop(certificate);
+        broker.stop().await;
     }
 }

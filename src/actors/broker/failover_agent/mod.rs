@@ -288,3 +288,24 @@ impl Parts {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::proto::controller::Fitness;
+    use crate::server::members_for_tests::{TestBroker, until};
+
+    #[tokio::test]
+    async fn the_measured_fitness_is_kept_in_the_state_that_outlives_the_run() {
+        let broker = TestBroker::member().await;
+        let store = &broker.backend.log.store;
+        let failover = broker.backend.node.member().unwrap();
+        until(|| {
+            // Retention clears this whenever it finds room.
+            store.set_disk_full(Some("the disk is full".to_owned()));
+            failover.fitness() == Fitness::Refusing
+        })
+        .await;
+        store.set_disk_full(None);
+        broker.stop().await;
+    }
+}

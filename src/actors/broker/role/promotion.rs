@@ -360,3 +360,34 @@ async fn leave_master(node: &Node, replication: &Replication, other: &str) -> Op
     let end = LeaveMasterResponse::decode(&answer.ext_fields().ok()?).ok()?.end;
     Some(Epochs::decode(&answer.body).unwrap_or_default().up_to(PhysicalOffset(end.try_into().ok()?)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::Millis;
+    use crate::server::members_for_tests::TestBroker;
+
+    #[tokio::test]
+    async fn the_first_master_after_a_recovery_or_a_restore_knows_that_it_may_lack_retries() {
+        let broker = TestBroker::member().await;
+        let backend = &broker.backend;
+        let steps = PromotionArguments {
+            node: Arc::clone(&backend.node),
+            log: Arc::clone(&backend.log),
+            tables: Arc::clone(&backend.tables),
+            replication: Arc::clone(&backend.replication),
+            role: RoleHandle::default(),
+            slave_sync: SlaveSyncHandle::default(),
+            transactions: TransactionHandle::default(),
+        };
+        for (group, may_lack_retries) in [
+            (Group { version: 1, ..Group::default() }, false),
+            (Group { version: 2, recovered_at: Some(Millis(1)), ..Group::default() }, true),
+            (Group { version: 3, former_ids: vec![7], ..Group::default() }, true),
+        ] {
+            backend.node.member().unwrap().take_group(Group { unsure_epoch: 1, ..group });
+            assert_eq!(steps.is_first_after_recovery(), may_lack_retries);
+        }
+        broker.stop().await;
+    }
+}

@@ -129,3 +129,50 @@ impl RaftLogStorage<Types> for Log {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::super::formats::{Ballot, Content, Place};
+    use super::*;
+    use crate::env::real;
+
+    /// The empty log of voter 1.
+    async fn open(folder: &Path) -> Log {
+        let env = real::env();
+        let files = Files::open(&env.disk, folder, 1).await.unwrap();
+        Log::new(Arc::new(files), Arc::clone(&env.clock))
+    }
+
+    fn blank(index: u64) -> Record {
+        Record { place: Place { term: 1, leader: 1, index }, content: Content::Blank }
+    }
+
+    #[tokio::test]
+    async fn a_truncation_keeps_exactly_the_entries_up_to_the_one_that_it_names() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut log = open(folder.path()).await;
+        log.files.state().records.extend((0..4).map(blank));
+        for (last, kept) in [(Some(blank(1).place), 2), (None, 0)] {
+            log.truncate_after(last.map(RaftLogId::from)).await.unwrap();
+            assert_eq!(log.files.state().last(), last);
+            assert_eq!(log.files.state().records.len(), kept);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_leader_goes_on_without_its_disk_only_until_too_many_appends_are_unsaved() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut log = open(folder.path()).await;
+        log.files.state().ballot = Some(Ballot { term: 1, candidate: 1, won: true });
+        let clock = Arc::clone(&log.clock);
+        let saving = Arc::clone(&log.saving);
+        let _hanging_save = saving.lock().await;
+        log.unsaved.lock().resize_with(UNSAVED_MAX - 2, IOFlushed::<Types>::noop);
+
+        log.append([RaftEntry::from(blank(0))], IOFlushed::noop()).await.unwrap();
+        let append = log.append([RaftEntry::from(blank(1))], IOFlushed::noop());
+        assert!(clock.timeout(3 * OWN_SYNC_LIMIT, append).await.is_none());
+    }
+}

@@ -2,6 +2,8 @@
 //! docs/internals/replication.md is the guide.
 
 mod channels;
+#[cfg(test)]
+mod consensus_tests;
 mod files;
 mod formats;
 mod founding;

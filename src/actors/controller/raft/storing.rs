@@ -143,8 +143,12 @@ impl Voter {
 
 #[cfg(test)]
 mod tests {
+    use std::future::poll_fn;
+    use std::sync::atomic::Ordering;
+    use std::task::Poll;
+
     use futures::FutureExt;
-    use futures::future::select;
+    use futures::future::{LocalBoxFuture, select};
 
     use super::super::Founding;
     use super::super::formats::{Hello, Place};
@@ -234,6 +238,56 @@ mod tests {
 
             leader.notes().disk_trouble = Some("its disk is full".to_owned());
             assert!(!leader.stores(1));
+        });
+    }
+
+    /// Drives `reviews`, which is the voter's [`Voter::review_followers`], through one review and no further.
+    async fn review_once(voter: &Voter, reviews: &mut LocalBoxFuture<'_, ()>) {
+        // A review replaces all responses, and no voter has the id 0.
+        voter.peers().responses.insert(0, Err(String::new()));
+        poll_fn(|cx| {
+            let _ = reviews.poll_unpin(cx);
+            if voter.peers().responses.contains_key(&0) { Poll::Pending } else { Poll::Ready(()) }
+        })
+        .await;
+    }
+
+    #[test]
+    fn a_follower_stops_counting_once_it_has_lacked_an_entry_from_one_review_to_the_next() {
+        with_nodes(async |nodes: &Nodes| {
+            let [leader, _, _] = form_cluster(nodes).boxed_local().await;
+            nodes[2].refuses_entries.store(true, Ordering::SeqCst);
+            add_group(&leader, "broker-a").await;
+            leader.peers().on_reverted(9);
+            let mut reviews = leader.review_followers().boxed_local();
+
+            review_once(&leader, &mut reviews).await;
+            assert_eq!(leader.defect(3), None);
+            assert!(!leader.peers().has_reverted(9), "a controller that has left is not held out when it returns");
+
+            review_once(&leader, &mut reviews).await;
+            until(async || leader.defect(3).is_some() && leader.stores(2)).await;
+        });
+    }
+
+    #[test]
+    fn only_the_leader_reviews_the_others_and_a_change_of_leader_gives_them_a_whole_review_again() {
+        with_nodes(async |nodes: &Nodes| {
+            let [old, _, new] = form_cluster(nodes).boxed_local().await;
+            let mut of_old = old.review_followers().boxed_local();
+            let mut of_new = new.review_followers().boxed_local();
+            join(review_once(&old, &mut of_old), review_once(&new, &mut of_new)).await;
+            assert!(!old.peers().responses.contains_key(&old.id));
+            assert!(new.peers().responses.is_empty());
+
+            let own = new.hello();
+            new.peers().on_survey(&own, &[(nodes[2].address.clone(), Ok(own.clone()))].into());
+            old.hand_over().boxed_local().await;
+            nodes[0].stop().await;
+            until(async || new.is_elected() && !old.is_elected()).await;
+            join(review_once(&old, &mut of_old), review_once(&new, &mut of_new)).await;
+            assert_eq!(old.peers().due, None);
+            assert_eq!(new.peers().due, None);
         });
     }
 }

@@ -7,6 +7,7 @@ use metaq::env::real;
 use tempfile::TempDir;
 
 use super::{assert_refused, printed, value};
+use crate::mem_disk::{MemDisk, Op};
 use crate::support::{metaq, run_command};
 
 fn utf_16(text: &str, bytes_of: fn(u16) -> [u8; 2]) -> Vec<u8> {
@@ -59,6 +60,27 @@ async fn a_saved_change_keeps_the_encoding_and_the_line_ends() {
         file.save(&[("traceOn".to_owned(), "false".to_owned())]).await.unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), after);
     }
+}
+
+#[tokio::test]
+async fn a_change_that_fails_leaves_the_file_as_it_was() {
+    let path = "/conf/broker.conf";
+    let disk = MemDisk::new();
+    let file = SettingsFile::new(disk.door(), path.into());
+    let change = [("traceOn".to_owned(), "false".to_owned())];
+    let unreadable = b"storePathRootDir=/\xd6\xf7\n";
+    disk.put(path, unreadable);
+    assert!(file.save(&change).await.is_err());
+    assert_eq!(disk.get(path).unwrap(), unreadable);
+
+    disk.put(path, b"traceOn=true\n");
+    let mut is_replaced = false;
+    disk.refuse(move |op| {
+        is_replaced |= matches!(op, Op::Rename { .. });
+        (is_replaced && matches!(op, Op::SyncDir { .. })).then_some(std::io::ErrorKind::Other)
+    });
+    assert!(file.save(&change).await.is_err());
+    assert_eq!(disk.get(path).unwrap(), b"traceOn=true\n");
 }
 
 #[test]

@@ -57,12 +57,14 @@ fn no_member_changes_if_one_would_not_keep_the_change() {
 #[test]
 fn a_promoted_slave_takes_another_role_despite_its_flag() {
     let nameserver = Server::start_nameserver(&[]);
-    let [master, slave] = pair(&nameserver, &[]);
+    let [master, slave] = pair(&nameserver, &["--set", "fileReservedTime=720"]);
     let change = format!("cluster config set {} brokerRole=ASYNC_MASTER", slave.broker());
     nameserver.exits(&change, 1, "set by --broker-id");
     master.stop();
     nameserver.until("broker promote broker-a --yes --force", |ran| ran.code == Some(0));
     nameserver.until(&change, |ran| ran.code == Some(0));
+    let of_another_flag = format!("cluster config set {} fileReservedTime=800", slave.broker());
+    nameserver.exits(&of_another_flag, 1, "set by the server's command line");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -177,3 +177,54 @@ impl Fetched {
         settings || deleted.is_some() || expired.is_some() || progress_ms.is_some()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::broker::table_copy::{Commits, Delta};
+    use crate::net::{NoRequests, connect};
+    use crate::proto::body::DataVersion;
+    use crate::server::members_for_tests::{HANG_LIMIT, ScriptedPeer, TestBroker};
+
+    fn unchanged<V>() -> Option<Delta<V>> {
+        Some(Delta { version: DataVersion::default(), put: Vec::new(), removed: Vec::new() })
+    }
+
+    /// Polls a master that responds with these `marks` and `commits`, as a slave that has seen the default marks.
+    async fn poll(node: &Node, marks: TableMarks, commits: Option<Commits>, is_resting: bool) -> Fetched {
+        let news = TableChanges { marks, commits, topics: unchanged(), groups: unchanged(), ..TableChanges::default() };
+        let news = to_vec(&news);
+        let body_for = move |code: i32| match code {
+            own_request::WAIT_TABLE_CHANGE => news.clone(),
+            own_request::CHECK_MASTER => to_vec(&StillMaster::default()),
+            own_request::GET_DELETED_TOPICS => to_vec(&DeletedTopics::default()),
+            request::GET_ALL_CONSUMER_OFFSET => to_vec(&StoredOffsets::default()),
+            _ => Vec::new(),
+        };
+        let (_master, address) = ScriptedPeer::start(body_for).await;
+        let connection = connect(&node.env, &address, Arc::new(NoRequests), HANG_LIMIT).await.unwrap();
+        let rests_until = if is_resting { Millis(i64::MAX) } else { node.now() };
+        let fetch = Fetch { node, connection: &connection, rests_until, has_new_start: false, is_of_standby: false };
+        let question = TableChangeRequest { seen: Some(TableMarks::default()), ..TableChangeRequest::default() };
+        fetch.run(&question).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_slave_fetches_moved_offsets_after_its_rest_and_at_once_if_the_master_waits_for_them() {
+        let broker = TestBroker::alone().await;
+        let node = &broker.backend.node;
+        let moved = TableMarks { offsets: 1, ..TableMarks::default() };
+        let deferred = poll(node, moved, None, true).await;
+        assert!(deferred.offsets.is_none() && deferred.defers_offsets);
+        assert_eq!(deferred.news.marks.offsets, 0, "the next poll finds them moved again");
+        assert!(poll(node, moved, None, false).await.offsets.is_some());
+
+        let reset = TableMarks { resets: 1, ..moved };
+        assert!(poll(node, reset, None, true).await.offsets.is_some());
+        let too_many = Commits { count: 1, entries: None };
+        assert!(poll(node, moved, Some(too_many), true).await.offsets.is_some());
+        broker.stop().await;
+    }
+}

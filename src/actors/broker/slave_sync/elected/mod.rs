@@ -406,3 +406,43 @@ impl Mirror {
         tables.submit(effects);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::actors::ha::StandbyCopy;
+    use crate::proto::body::ConsumerOffsetSerializeWrapper as Offsets;
+    use crate::server::members_for_tests::TestBroker;
+
+    /// After a forced election, the next master has other records at those positions.
+    #[tokio::test]
+    async fn a_standby_that_leaves_its_master_drops_the_offsets_and_moments_whose_log_it_lacks() {
+        let broker = TestBroker::alone().await;
+        let backend = &broker.backend;
+        let parts = MetadataSyncArguments {
+            node: Arc::clone(&backend.node),
+            log: Arc::clone(&backend.log),
+            tables: Arc::clone(&backend.tables),
+            replication: Arc::clone(&backend.replication),
+            registrar: Default::default(),
+            delay: Default::default(),
+        };
+        let copy = Arc::new(StandbyCopy::default());
+        let mirror = Mirror::new(parts, broker.detached_failover(Some(Arc::clone(&copy))));
+        let lacking = 1 << 20;
+        for (log_end, offset) in [(0, 7), (lacking, 9)] {
+            let offsets =
+                Offsets { offset_table: [("T@g".to_owned(), [(0, offset)].into())].into(), ..Offsets::default() };
+            copy.offsets.lock().hold(FetchedOffsets { offsets, time: None, log_end }, |_, _| 0);
+        }
+        copy.freshness.lock().on_tables_saved(Millis(5), lacking);
+
+        mirror.stop().await;
+
+        assert_eq!(backend.tables.offsets().committed_offset("g", "T", 0), Some(7));
+        assert!(copy.offsets.lock().release(lacking).is_none());
+        copy.freshness.lock().on_log(lacking);
+        assert_eq!(copy.freshness.lock().whole_at(), None);
+        broker.stop().await;
+    }
+}

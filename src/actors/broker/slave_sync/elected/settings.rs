@@ -126,3 +126,77 @@ async fn take(tables: &Tables, pairs: &[(&str, &str)]) -> Result<bool> {
         Err(error) => Err(error.into()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::server::members_for_tests::TestBroker;
+
+    const RETIREMENT: &str = "broker retire broker-a --abandon";
+    const RETENTION: (&str, &str) = ("fileReservedTime", "720");
+    const REFUSED: (&str, &str) = ("sessionsMax", "0");
+
+    /// The response of a master that takes sends, and whose replica group has these settings.
+    fn master_with(of_group: &[(&str, &str)]) -> TableChanges {
+        let group_settings = of_group.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        TableChanges { writable: true, group_settings, ..TableChanges::default() }
+    }
+
+    async fn copy(broker: &TestBroker, failover: &Failover, news: &TableChanges) -> Result<()> {
+        follow(&broker.backend.node, &broker.backend.tables, failover, news).await
+    }
+
+    #[tokio::test]
+    async fn a_slave_closes_with_its_master_and_a_standby_stays_open_when_the_other_site_closes() {
+        let broker = TestBroker::alone().await;
+        let node = &broker.backend.node;
+        let site = master_with(&[("startAcceptSendRequestTimeStamp", "9999999999999")]);
+        let standby = broker.detached_failover(Some(Default::default()));
+        copy(&broker, &standby, &site).await.unwrap();
+        assert_eq!(node.settings().config.start_accept_send_request_timestamp, 0);
+
+        let slave = broker.detached_failover(None);
+        let closed = TableChanges { unreadable: true, retirement: RETIREMENT.to_owned(), ..site };
+        copy(&broker, &slave, &closed).await.unwrap();
+        let own = node.settings();
+        assert_eq!(own.config.start_accept_send_request_timestamp, 9_999_999_999_999);
+        assert_eq!(own.config.unfinished_retirement, RETIREMENT);
+        assert!(own.config.is_writable() && !own.config.is_readable());
+        broker.stop().await;
+    }
+
+    #[tokio::test]
+    async fn a_slave_that_refuses_one_setting_of_its_group_takes_the_others() {
+        let broker = TestBroker::alone().await;
+        let failover = broker.detached_failover(None);
+        copy(&broker, &failover, &master_with(&[RETENTION, REFUSED])).await.unwrap();
+        assert_eq!(broker.backend.node.settings().config.file_reserved_time, 720);
+        broker.stop().await;
+    }
+
+    #[tokio::test]
+    async fn a_slave_acknowledges_no_setting_that_it_could_not_save() {
+        let broker = TestBroker::alone().await;
+        let failover = broker.detached_failover(None);
+        let disk = &broker.backend.node.env.disk;
+        let obstacle = broker.data.path().join("config/broker.overrides.properties");
+        disk.create_dir_all(&obstacle).unwrap();
+        for news in [
+            TableChanges { writable: false, ..master_with(&[]) },
+            TableChanges { retirement: RETIREMENT.to_owned(), ..master_with(&[]) },
+            master_with(&[RETENTION]),
+            master_with(&[RETENTION, REFUSED]),
+        ] {
+            assert!(copy(&broker, &failover, &news).await.is_err(), "{news:?}");
+        }
+        disk.remove_dir_all(&obstacle).unwrap();
+
+        let obstacle = broker.data.path().join("config/groupSettings.json.tmp");
+        disk.create_dir_all(&obstacle).unwrap();
+        let news = master_with(&[RETENTION]);
+        assert!(copy(&broker, &failover, &news).await.is_err());
+        disk.remove_dir_all(&obstacle).unwrap();
+        copy(&broker, &failover, &news).await.unwrap();
+        broker.stop().await;
+    }
+}

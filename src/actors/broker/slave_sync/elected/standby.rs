@@ -81,35 +81,12 @@ mod tests {
     use crate::broker::offsets::{Commit, Who};
     use crate::config::broker::{BrokerSettings, InEffect};
     use crate::env::{Env, Millis, Published, real};
-    use crate::proto::message::{NewRecord, encode_record, patch_offsets};
-    use crate::proto::{PhysicalOffset, QueueOffset};
+    use crate::proto::PhysicalOffset;
+    use crate::server::members_for_tests::{RECORD_SIZE, record};
     use crate::store::{FlushMode, Opened, StoreOptions};
 
     /// Where the log of [`open_copy`] ends.
-    const END: u64 = 100;
-
-    /// The record of the master's log with this number, counted from 0. Each has [`END`] bytes.
-    fn record(number: u64) -> Vec<u8> {
-        let host = "127.0.0.1:10911".parse().unwrap();
-        let message = NewRecord {
-            topic: "T",
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: Millis(1),
-            born_host: host,
-            store_host: host,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body: &[7; 8],
-            properties: "",
-            edits: &[],
-        };
-        let mut bytes = Vec::new();
-        encode_record(&mut bytes, &message).unwrap();
-        patch_offsets(&mut bytes, QueueOffset(number), PhysicalOffset(number * END), Millis(1));
-        bytes
-    }
+    const END: u64 = RECORD_SIZE;
 
     /// Opens a store with one replicated record, which is confirmed and not fsynced.
     async fn open_copy(env: &Env, root: &Path) -> Opened {
@@ -170,6 +147,26 @@ mod tests {
             assert_eq!(pin(&opened.store, &failover, &copy, &master_with(log_min, 2 * END)), log_min);
             assert_eq!(copy.freshness.lock().has_gap(), has_gap);
         }
+    }
+
+    #[test]
+    fn a_standby_that_refuses_writes_stays_whole_if_it_deletes_nothing_too_early() {
+        let env = real::env();
+        let root = tempfile::tempdir().unwrap();
+        real::block_on(async {
+            let mut opened = open_copy(&env, root.path()).await;
+            let failover = failover_with(&env, root.path(), Fitness::Refusing);
+            let done = opened.writer.start_sync().unwrap().await;
+            opened.writer.finish_sync(done).unwrap();
+            let caught_up = StandbyCopy::default();
+            assert_eq!(pin(&opened.store, &failover, &caught_up, &master_with(END, END)), END);
+            assert!(!caught_up.freshness.lock().has_gap(), "it has all of the master's log");
+
+            opened.writer.begin_anew(PhysicalOffset(4096)).await.unwrap();
+            let behind = StandbyCopy::default();
+            pin(&opened.store, &failover, &behind, &master_with(4096, 4096 + END));
+            assert!(!behind.freshness.lock().has_gap(), "its log begins where the master's does");
+        });
     }
 
     #[test]
