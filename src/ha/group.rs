@@ -89,6 +89,16 @@ mod tests {
     }
 
     #[test]
+    fn a_master_waits_for_a_slave_from_its_start_only_if_it_has_waited_before() {
+        use Needed::{Now, WithSlave};
+        let mut group = ReplicaGroup::default();
+        for (before, expected) in [(Now(2), Now(2)), (WithSlave(2), WithSlave(2)), (Now(1), WithSlave(2))] {
+            group.set_needed(before);
+            assert_eq!(group.needed_with(&BrokerConfig::default()), expected, "after {before:?}");
+        }
+    }
+
+    #[test]
     fn a_group_remembers_a_bounded_number_of_slaves_and_never_the_master() {
         let mut group = ReplicaGroup::default();
         (0..1_000).for_each(|id| group.add(id));

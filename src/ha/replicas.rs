@@ -316,6 +316,14 @@ mod tests {
     }
 
     #[test]
+    fn sends_wait_at_once_if_a_slave_has_caught_up_before_the_rule_is_set() {
+        let mut replicas = replicas(1);
+        replicas.on_acked(ONE, 1, 500, 500, Millis(1));
+        replicas.set_needed(Needed::WithSlave(2), 500);
+        assert_eq!(replicas.replicated(600), Some(500));
+    }
+
+    #[test]
     fn a_learner_is_no_copy() {
         let mut two = Replicas::new(Needed::Now(2), 1000, Canaries::default());
         two.on_connected(ONE, 1, "one".into(), false, Millis(0));

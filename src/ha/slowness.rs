@@ -79,6 +79,14 @@ mod tests {
     }
 
     #[test]
+    fn a_member_causes_no_delay_once_what_it_lacks_is_no_longer_required() {
+        let mut slowness = Slowness::default();
+        slowness.note(5, 10, 2_000, Millis(0));
+        slowness.note(5, 0, 2_000, Millis(250));
+        assert_eq!(slowness.delay_ms(Millis(9_000)), 0);
+    }
+
+    #[test]
     fn a_stall_is_forgotten_once_the_member_keeps_up() {
         let mut slowness = Slowness::default();
         slowness.note(0, 1, 2_000, Millis(0));

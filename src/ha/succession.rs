@@ -126,7 +126,7 @@ impl Succession {
 
 #[cfg(test)]
 mod tests {
-    use Fitness::{Fit, Full, Refusing, Tight};
+    use Fitness::{Fit, Full, Refusing, SlowDisk, Tight};
 
     use super::*;
 
@@ -183,6 +183,11 @@ mod tests {
     fn a_cause_that_passes_starts_no_switch_over() {
         let mut bench = Bench::elected(Fit, &[Fit, Fit]);
         assert_eq!([Refusing, Fit, Refusing].map(|own| bench.attempts(own, 2)), [0; 3]);
+    }
+
+    #[test]
+    fn a_master_with_a_slow_disk_hands_over_at_once() {
+        assert_eq!(Bench::elected(Fit, &[Fit, Fit]).attempts(SlowDisk, 1), 1);
     }
 
     #[test]

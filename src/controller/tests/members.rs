@@ -19,6 +19,18 @@ fn a_member_is_doubted_unless_it_stopped_cleanly() {
 }
 
 #[test]
+fn a_clean_restart_with_sync_flush_counts_only_for_a_member_that_is_not_doubted() {
+    let mut bench = Bench::settled();
+    bench.crash(2);
+    bench.pass(1_000);
+    bench.sync_flush = true;
+    bench.restart(2);
+    bench.restart(3);
+    bench.pass(1_000);
+    assert_eq!([2, 3].map(|id| bench.group().members[&id].sync_flush), [false, true]);
+}
+
+#[test]
 fn a_member_returns_at_any_address_and_is_shown_as_an_applicant_until_then() {
     let mut bench = Bench::settled();
     let group = Some(bench.group().id);
@@ -29,6 +41,16 @@ fn a_member_returns_at_any_address_and_is_shown_as_an_applicant_until_then() {
     assert_eq!(bench.shown().unwrap().applicants, ["new:1"]);
     bench.pass(TICK_MS);
     assert_eq!(bench.group().members[&3].address, "new:1");
+}
+
+#[test]
+fn a_start_that_has_been_silent_for_a_time_out_is_not_proposed_even_before_the_next_tick() {
+    let mut bench = Bench::settled();
+    bench.start(4);
+    bench.send_heartbeats();
+    assert!(bench.decide(NAME).is_some());
+    bench.pause(TIMEOUT_MS + 1);
+    assert_eq!(bench.decide(NAME), None);
 }
 
 #[test]

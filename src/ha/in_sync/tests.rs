@@ -69,17 +69,23 @@ fn the_minimum_waits_for_the_set_only_while_a_group_serves_alone_and_never_falls
 
 #[test]
 fn a_masters_disk_is_slow_only_if_enough_slaves_have_fsynced_what_it_has_not() {
-    for (what, sync_flush, acked, expected) in [
-        ("both slaves are ahead", true, [120, 120], true),
-        ("one slave is too few", true, [120, 100], false),
-        ("all disks are slow", true, [100, 100], false),
-        ("nobody waits for an fsync", false, [120, 120], false),
+    for (what, async_flush, acked, closed, expected) in [
+        ("both slaves are ahead", None, [120, 120], None, true),
+        ("one slave is too few", None, [120, 100], None, false),
+        ("the other slave is too few", None, [100, 120], None, false),
+        ("all disks are slow", None, [100, 100], None, false),
+        ("no send waits for the master's fsync", Some(1), [120, 120], None, false),
+        ("a slave acknowledges without an fsync", Some(3), [120, 120], None, false),
+        ("a slave is gone", None, [120, 120], Some(3), false),
     ] {
         let mut set = master_of(&[1, 2, 3]);
         let mut group = group(2, &[1, 2, 3]);
-        group.members.values_mut().for_each(|member| member.sync_flush = sync_flush);
+        group.members.iter_mut().for_each(|(id, member)| member.sync_flush = async_flush != Some(*id));
         set.on_group(Arc::new(group));
         (2..).zip(acked).for_each(|(id, acked)| report(&mut set, id, acked));
+        if let Some(connection) = closed {
+            set.on_closed(connection);
+        }
         set.on_tick(MasterLog { end: 120, ..LOG }, Millis(0));
         assert!(!set.is_own_disk_slow(Millis(1_500)), "{what}, but the master has stood still");
         set.on_tick(MasterLog { end: 120, ..LOG }, Millis(1_250));
@@ -106,6 +112,79 @@ fn a_steady_stream_of_commits_keeps_no_slave_out_of_the_set() {
 
     let mut set = behind();
     assert_eq!((desired_set(&mut set, LAG_MS_MAX), set.tables_replicated()), (None, 3), "a slave that hangs");
+}
+
+#[test]
+fn a_change_of_tables_waits_for_a_slave_outside_the_set_only_while_it_is_about_to_join() {
+    fn catch_up(set: &mut InSyncSet) {
+        report(set, 3, 100);
+        set.on_tick(LOG, Millis(0));
+    }
+    let waiting: [Case; 2] = [
+        ("it has caught up", catch_up),
+        ("it has caught up, and lacks the newest send", |set| {
+            catch_up(set);
+            report(set, 2, 120);
+            assert_eq!(set.replicated(120), 120);
+        }),
+    ];
+    let not_waiting: [Case; 5] = [
+        ("it has never caught up", |set| report(set, 3, 99)),
+        ("it has no copy of the tables yet", |set| set.on_acked(&hello(3), 3, 100)),
+        ("its connection has ended", |set| {
+            catch_up(set);
+            set.on_closed(3);
+        }),
+        ("the group is back to manual promotion", |set| {
+            catch_up(set);
+            set.on_group(Arc::new(Group { manual: true, ..group(2, &[1, 2]) }));
+        }),
+        ("it has left the set, and has not caught up since", |set| {
+            set.on_group(Arc::new(group(2, &[1, 2, 3])));
+            catch_up(set);
+            set.on_group(Arc::new(group(3, &[1, 2])));
+            report(set, 2, 120);
+            assert_eq!(set.replicated(120), 120);
+        }),
+    ];
+    for (cases, waits) in [(&waiting[..], true), (&not_waiting[..], false)] {
+        for (case, happen) in cases {
+            let mut set = master_of(&[1, 2]);
+            report(&mut set, 2, 100);
+            happen(&mut set);
+            set.on_tick(LOG, Millis(10));
+            let stamp = set.on_tables_changed();
+            set.on_tables_saved(2, 20, 5, stamp);
+            assert_eq!(set.tables_replicated() < stamp, waits, "{case}");
+        }
+    }
+}
+
+#[test]
+fn a_slave_that_was_slow_twice_in_a_row_stays_out_for_a_while_unless_the_set_needs_it() {
+    let after_slow_rounds = || {
+        let mut set = master_of(&[1, 2]);
+        for (now, acked, end) in [(0, 60, 80), (1_200, 80, 100), (2_400, 100, 100)] {
+            report(&mut set, 2, end);
+            report(&mut set, 3, acked);
+            set.on_tick(MasterLog { confirmed: end, flushed: end, end, ..LOG }, Millis(now));
+        }
+        set
+    };
+    let mut set = after_slow_rounds();
+    let until = 2_400 + SLOW_STAYS_OUT_FACTOR as i64 * LAG_MS_MAX;
+    let desired = [2_400, until - 1, until + 1].map(|now| desired_set(&mut set, now));
+    assert_eq!(desired, [None, None, Some(vec![1, 2, 3])]);
+
+    let mut set = after_slow_rounds();
+    set.on_closed(2);
+    assert_eq!(desired_set(&mut set, 2_400), Some(vec![1, 3]), "the other slave is gone");
+
+    let mut set = after_slow_rounds();
+    set.on_tables_changed();
+    report(&mut set, 3, 100);
+    let desired = [2_400, 2_401 + LAG_MS_MAX].map(|now| desired_set(&mut set, now));
+    assert_eq!(desired, [None, Some(vec![1, 3])], "the other slave lags");
 }
 
 #[test]

@@ -213,6 +213,8 @@ mod tests {
             assert_eq!(["a", "b"].map(|name| own.groups[name].is_copied()), [false, true]);
             assert!(!own.has_same_groups(&known()));
             assert_eq!(own.on_groups(groups(&[("a", 5)]), |_| true), Err(Misfit::FoundedAnew("a".to_owned())));
+            let beside_known = own.on_groups(groups(&[("a", 5), ("b", 2)]), |_| true);
+            assert_eq!(beside_known, Ok(groups(&[("a", 5)])), "the other group shows that it is the same cluster");
         }
     }
 
@@ -221,6 +223,13 @@ mod tests {
         let renamed = KnownCluster { first_name: "b".to_owned(), ..known() };
         let others = [known_with(5, None), renamed, known_with(1, Some(9))];
         assert_eq!(others.map(|other| other.has_same_groups(&known())), [false, false, true]);
+    }
+
+    #[test]
+    fn only_a_copy_that_has_caught_up_is_whole() {
+        let mut own = known();
+        own.set_completeness("a", Completeness { whole_at: Some(Millis(5)), offsets_at: None });
+        assert_eq!(["a", "b", "unknown"].map(|name| own.is_whole(name)), [true, false, false]);
     }
 
     #[test]
