@@ -3,6 +3,7 @@
 pub mod support;
 
 mod append;
+mod ballast;
 mod check;
 mod damage;
 mod deduplication;
@@ -20,3 +21,5 @@ mod preload;
 mod rebuilt;
 mod recovery;
 mod seals;
+mod timer_log;
+mod writing;

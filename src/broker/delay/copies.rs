@@ -122,4 +122,25 @@ mod tests {
             assert_eq!([copies.take(&original, DUE), copies.take(&original, DUE)], [*is_copy, false], "case {at}");
         }
     }
+
+    #[test]
+    fn equal_messages_each_have_their_copy_and_a_shared_key_is_not_enough() {
+        let original = view(&RECORDS[2083..]);
+        let topic = due_message(&original, 1, original.queue_offset()).unwrap().topic;
+        let text = original.properties();
+        let same = NewRecord::copy_of(&original, &topic, &text);
+        let mut copies = Copies::default();
+        for record in [
+            same,
+            same,
+            NewRecord { body: b"another body", ..same },
+            NewRecord { born_timestamp: same.born_timestamp.plus(1), ..same },
+            NewRecord { reconsume_times: same.reconsume_times + 1, ..same },
+        ] {
+            let mut bytes = Vec::new();
+            encode_record(&mut bytes, &record).unwrap();
+            copies.add(&view(&bytes));
+        }
+        assert_eq!([(); 3].map(|()| copies.take(&original, DUE)), [true, true, false]);
+    }
 }

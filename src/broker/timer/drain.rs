@@ -223,3 +223,19 @@ impl Drain {
         self.done_prefix > 0
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A roll can put an older recall behind a newer one.
+    #[test]
+    fn the_latest_recall_of_a_name_counts_in_any_order() {
+        let slot = Slot { first: UnitPosition(0), last: UnitPosition(0), done: None, recalls: 2, rolls: 0 };
+        for firsts in [[3, 7], [7, 3]] {
+            let mut drain = Drain::new(&slot, PhysicalOffset(0));
+            drain.on_recalls(firsts.map(|first| ("T+K".to_owned(), QueueOffset(first))));
+            assert_eq!(drain.recalled().unwrap().get("T+K"), Some(&QueueOffset(7)));
+        }
+    }
+}

@@ -207,7 +207,7 @@ pub fn recall_text(handle: &RecallHandle, group: &str, due: DueSecond, now: Mill
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse};
+    use crate::proto::message::{BodyCrc, NewRecord, Parsed, encode_record, parse, patch_offsets};
 
     const RECORDS: &[u8] = include_bytes!("../../../tests/vectors/store/captured/records.bin");
 
@@ -259,6 +259,10 @@ mod tests {
         assert!(is_cancelled(&format!("{chosen}TIMER_QUEUE_OFFSET\u{1}0\u{2}"), after, recall), "rolled by 0.7.0");
         let twice = format!("{chosen}TIMER_QUEUE_OFFSET\u{1}2\u{2}TIMER_ROLL_TIMES\u{1}2\u{2}");
         assert!(is_cancelled(&twice, QueueOffset(3), recall), "rolled twice by 0.7.0");
+        let once = format!("{chosen}TIMER_QUEUE_OFFSET\u{1}2\u{2}TIMER_ROLL_TIMES\u{1}1\u{2}");
+        assert!(!is_cancelled(&once, QueueOffset(3), recall), "sent after the recall, and rolled once by 0.7.0");
+        let old_recall = "TIMER_DEL_UNIQKEY\u{1}T+K\u{2}TIMER_QUEUE_OFFSET\u{1}1\u{2}TIMER_ROLL_TIMES\u{1}2\u{2}";
+        assert!(is_cancelled(chosen, before, first_number(old_recall, after)), "a recall that 0.7.0 has rolled twice");
 
         for text in [chosen, "TIMER_OUT_MS\u{1}1\u{2}TIMER_DEL_UNIQKEY\u{1}T+K\u{2}"] {
             let mut bytes = Vec::new();
@@ -268,6 +272,29 @@ mod tests {
             copy_of(&view, &pending(&view, before, Millis(0)).unwrap(), true, Millis(0), &mut rolled).unwrap();
             assert_eq!(first_number(&rolled, after), before);
             assert_eq!(is_cancelled(&rolled, after, before), text != chosen);
+        }
+    }
+
+    #[test]
+    fn the_first_offset_outlives_every_roll_and_ends_with_the_delivery() {
+        const KEPT: &str = "TIMER_OUT_MS\u{1}1\u{2}REAL_TOPIC\u{1}T\u{2}REAL_QID\u{1}0\u{2}";
+        let added_to = |text: &str, number: u64, again: bool| {
+            let number = QueueOffset(number);
+            let mut bytes = Vec::new();
+            encode_record(&mut bytes, &NewRecord::copy_of(&captured(), system::TIMER_TOPIC, text)).unwrap();
+            patch_offsets(&mut bytes, number, Default::default(), Millis(0));
+            let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { panic!("no record") };
+            let mut added = String::new();
+            copy_of(&view, &pending(&view, number, Millis(0)).unwrap(), again, Millis(0), &mut added).unwrap();
+            added
+        };
+        for (recall, chosen) in [("TIMER_DEL_UNIQKEY\u{1}T+K\u{2}", ""), ("", "CHOSEN_ID\u{1}true\u{2}")] {
+            let mut text = format!("{KEPT}{recall}{chosen}");
+            for number in 5..8 {
+                text = format!("{KEPT}{recall}{}", added_to(&text, number, true));
+            }
+            assert_eq!(first_number(&text, QueueOffset(8)), QueueOffset(5), "{text:?}");
+            assert_eq!(properties::find(&added_to(&text, 8, false), properties::TIMER_FIRST_OFFSET), None);
         }
     }
 

@@ -87,3 +87,18 @@ impl Ended {
         (position < end.position && end.decision != Decision::Rollback).then(|| *end.halves.end())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_newest_outcomes_take_memory() {
+        let id = |key: usize| TransactionId { group: "pg".into(), key: key.to_string().into(), topic: "T".into() };
+        let mut ended = Ended::default();
+        for key in 0..=REMEMBERED_MAX {
+            ended.remember(id(key), Decision::Commit, QueueOffset(0)..=QueueOffset(0), PhysicalOffset(0));
+        }
+        assert_eq!([0, 1].map(|key| ended.decision(&id(key), QueueOffset(0))), [None, Some(Decision::Commit)]);
+    }
+}

@@ -326,6 +326,20 @@ fn a_repeated_transaction_keeps_its_turn_at_a_restart() {
     restarted.on_half(ordered("placed", 2));
     restarted.on_half(Half { first: Some(QueueOffset(2)), turn, ..ordered("placed", 3) });
     assert_eq!([1, 3].map(|half| restarted.has_earlier(QueueOffset(half))), [true, false]);
+
+    restarted.on_half(ordered("shipped", 4));
+    restarted.on_ended(QueueOffset(3), Decision::Commit, op(0));
+    restarted.on_ended(QueueOffset(1), Decision::Commit, op(1));
+    assert!(!restarted.has_earlier(QueueOffset(4)), "the repeated send leaves no turn behind");
+}
+
+#[test]
+fn a_transaction_is_overdue_only_until_it_ends() {
+    let mut ledger = ledger();
+    ledger.on_half(Half { checks: 15, ..half("a", 0, 0) });
+    assert_eq!(ledger.overdue(), 1);
+    ledger.on_ended(QueueOffset(0), Decision::Commit, op(0));
+    assert_eq!(ledger.overdue(), 0);
 }
 
 /// After a restart that reads from "paid" at 2. "placed" has unread sends before that, one at 3, and its copy at 4.

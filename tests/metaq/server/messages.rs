@@ -1,6 +1,7 @@
 //! What a broker accepts, it serves.
 
 mod attributes;
+mod states;
 mod waiting;
 
 use std::path::Path;
@@ -42,6 +43,22 @@ fn batch(properties: &str, change: impl Fn(&mut [u8])) -> Command {
 
 async fn ask_json(client: &Client, command: Command) -> Value {
     serde_json::from_slice(&client.get(command).await.body).unwrap()
+}
+
+#[tokio::test]
+async fn a_batch_is_refused_if_an_items_properties_leave_no_room_for_the_brokers() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let with_properties_of = |bytes: usize| batch(&format!("long\u{1}{}\u{2}", "v".repeat(bytes - 6)), |_| ());
+    client.get(with_properties_of(32_000)).await;
+    assert_eq!(client.ask(with_properties_of(32_767)).await.code, response::MESSAGE_ILLEGAL);
+    let mut stored = 2;
+    for bytes in (32_600..32_767).step_by(8) {
+        let code = client.ask(with_properties_of(bytes)).await.code;
+        assert!([response::SUCCESS, response::MESSAGE_ILLEGAL].contains(&code), "{bytes}: {code}");
+        stored += if code == response::SUCCESS { 2 } else { 0 };
+    }
+    assert_eq!(broker.backend().log.store.stored_end("Orders", 0), stored);
 }
 
 #[tokio::test]

@@ -234,3 +234,132 @@ impl Roller<'_> {
         Ok(appended.and_then(|mut it| it.results.pop()).context("the log has failed")??.queue_offset)
     }
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::time::Duration;
+
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::frontend::Backend;
+    use crate::proto::message::record::PROPERTIES_MAX;
+    use crate::server::faults_for_tests::FaultyBroker;
+    use crate::server::for_tests::until;
+
+    const DEAD: &str = "%DLQ%g";
+    const MARKS: &str = "%DLM%g";
+    const DISCARD_FIRST: &[u8] = br#"{"queue":0,"state":"discarded","offsets":[[0,1]]}"#;
+    const PATIENT: &str = "syncFlushTimeout=600000\n";
+
+    /// Rolls one batch of all open letters.
+    async fn roll(Backend { node, log, tables, .. }: &Backend) -> Result<bool> {
+        let queue = log.queue(DEAD, 0).unwrap();
+        let roller = Roller { node, log, tables, group: "g", queue: &queue };
+        roller.step(log.store.end()).await
+    }
+
+    /// Rolls, and runs `meanwhile` between the copies and their mark.
+    async fn roll_around(broker: &FaultyBroker, meanwhile: impl Future) {
+        let before = broker.log.store.stored_end(DEAD, 0);
+        let stall = broker.stall_syncs().await;
+        let mut rolling = pin!(roll(broker));
+        until(broker, || {
+            assert!(rolling.as_mut().now_or_never().is_none());
+            broker.log.store.stored_end(DEAD, 0) > before
+        })
+        .await;
+        drop(stall);
+        meanwhile.await;
+        rolling.await.unwrap();
+    }
+
+    fn open(Backend { log, tables, .. }: &Backend) -> Vec<u64> {
+        let letters = Letters::read(log, tables, "g", &log.queue(DEAD, 0).unwrap(), EVERYTHING).unwrap();
+        letters.open().flatten().collect()
+    }
+
+    #[tokio::test]
+    async fn a_mark_frees_a_letter_only_if_it_is_newer_and_durable() {
+        let broker = FaultyBroker::start("").await;
+        let held = |safe| {
+            let mut parked = Parked::default();
+            add_open(&mut parked, &broker.log, &broker.tables, PhysicalOffset(safe)).unwrap();
+            parked.holds.len()
+        };
+        broker.put(MARKS, DISCARD_FIRST, "").await;
+        let letter = broker.put(DEAD, b"letter", "").await;
+        assert_eq!(held(letter.end.0), 1, "the mark is that of a deleted topic");
+        let mark = broker.put(MARKS, DISCARD_FIRST, "").await;
+        assert_eq!([mark.end.0 - 1, mark.end.0].map(held), [1, 0]);
+    }
+
+    #[tokio::test]
+    async fn a_letter_that_is_discarded_during_its_roll_stays_discarded() {
+        let broker = FaultyBroker::start(PATIENT).await;
+        broker.append(&[broker.record(DEAD, b"letter", ""); 2]).await;
+        roll_around(&broker, broker.put(MARKS, DISCARD_FIRST, "")).await;
+        assert_eq!(open(&broker), [3]);
+    }
+
+    #[tokio::test]
+    async fn a_roll_leaves_no_mark_if_its_topic_is_deleted_meanwhile() {
+        let broker = FaultyBroker::start(PATIENT).await;
+        broker.put(DEAD, b"letter", "").await;
+        roll_around(&broker, async { broker.log.drop_queues(&[DEAD]).await.unwrap() }).await;
+        assert_eq!(broker.log.store.stored_end(MARKS, 0), 0);
+    }
+
+    #[tokio::test]
+    async fn a_roll_fails_without_a_copy_unless_it_can_store_that_and_its_mark() {
+        let broker = FaultyBroker::start("").await;
+        let store = &broker.log.store;
+        broker.put(DEAD, b"letter", "").await;
+        store.queues.set_max(0);
+        assert!(roll(&broker).await.is_err());
+        store.queues.set_max(usize::MAX);
+        store.set_closing(true);
+        assert!(roll(&broker).await.is_err());
+        assert_eq!(open(&broker), [0]);
+    }
+
+    #[tokio::test]
+    async fn rolls_save_the_topic_of_their_marks_and_keep_the_time_at_which_a_letter_died() {
+        let broker = FaultyBroker::start("").await;
+        let log = &*broker.log;
+        let died = broker.put(DEAD, b"letter", "").await.store_time;
+        for _ in 0..2 {
+            broker.skip(Duration::from_secs(1));
+            roll(&broker).await.unwrap();
+            let topics = log.store.root().join("config/topics.json");
+            let topics = broker.node.env.disk.read_to_end(&topics, 1 << 20).unwrap();
+            assert!(String::from_utf8_lossy(&topics).contains(MARKS));
+        }
+        let entry = entry_at(log, &log.queue(DEAD, 0).unwrap(), 2).unwrap().unwrap();
+        let mut bytes = Vec::new();
+        let copy = restore::read(log, entry.physical, &mut bytes).unwrap();
+        assert_eq!(properties::find_number::<i64>(&copy.properties(), DEAD_LETTER_MS), Some(died.0));
+    }
+
+    #[tokio::test]
+    async fn letters_of_the_largest_size_or_with_the_longest_properties_are_rolled() {
+        let broker = FaultyBroker::start("maxMessageSize=1024\n").await;
+        let small = broker.put(DEAD, b"x", "").await;
+        let overhead = small.end.0 - small.physical.0 - 1;
+        broker.put(DEAD, &vec![b'x'; (broker.log.store.record_size_max() - overhead) as usize], "").await;
+        broker.put(DEAD, b"x", &format!("K\u{1}{}\u{2}", "v".repeat(PROPERTIES_MAX - 3))).await;
+        roll(&broker).await.unwrap();
+        assert_eq!(open(&broker), [3, 4, 5]);
+    }
+
+    #[tokio::test]
+    async fn one_step_of_a_roll_takes_only_a_part_of_a_segment() {
+        let broker = FaultyBroker::start("").await;
+        let body = vec![b'x'; broker.log.store.segment_size() as usize / 7];
+        broker.append(&[broker.record(DEAD, &body, ""); 3]).await;
+        roll(&broker).await.unwrap();
+        assert_eq!(open(&broker), [2, 3, 4]);
+    }
+}

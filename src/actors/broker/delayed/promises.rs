@@ -94,3 +94,41 @@ impl Promises for BrokerPromises {
         }
     }
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frontend::Backend;
+    use crate::proto::body::SubscriptionGroupConfig;
+    use crate::proto::message::system::TRANS_CHECK_MAX_TIME_TOPIC;
+    use crate::server::faults_for_tests::FaultyBroker;
+
+    fn promises(Backend { node, log, tables, .. }: &Backend) -> BrokerPromises {
+        let (role, tables) = (node.role.clone(), Arc::clone(tables));
+        BrokerPromises { role, tables, log: Arc::downgrade(log), unread_lite: Mutex::default() }
+    }
+
+    #[tokio::test]
+    async fn neither_a_read_error_nor_an_unconfirmed_mark_frees_a_parked_message() {
+        let broker = FaultyBroker::start("").await;
+        let letters = broker.append(&[broker.record("%DLQ%g", b"letter", ""); 2]).await;
+        let given_up = broker.put(TRANS_CHECK_MAX_TIME_TOPIC, b"undecided", "").await;
+        let mark = broker.put("%DLM%g", br#"{"queue":0,"state":"discarded","offsets":[[0,1]]}"#, "").await;
+        let promises = promises(&broker);
+        let held = || promises.parked().map(|parked| Vec::from_iter(parked.holds.iter().map(|hold| hold.position)));
+        broker.assert_right_or_failed(vec![letters[1].physical, given_up.physical], async || held()).await;
+
+        broker.log.store.log.lower_confirmed(mark.physical.0);
+        assert_eq!(held().unwrap(), [letters[0].physical, given_up.physical]);
+    }
+
+    #[tokio::test]
+    async fn a_lite_group_holds_nothing_at_a_slave() {
+        let broker = FaultyBroker::start("brokerRole=SLAVE\nbrokerId=1\n").await;
+        let mut group = SubscriptionGroupConfig::new("web");
+        group.attributes.insert("+lite.bind.topic".to_owned(), "Chat".to_owned());
+        broker.tables.groups().update(vec![group], broker.node.wall(), &mut Vec::new()).unwrap();
+        assert!(promises(&broker).unread_lite(&broker.log.store, PhysicalOffset(u64::MAX), true).is_empty());
+    }
+}

@@ -423,3 +423,48 @@ fn not_written(unmoved: Unmoved) -> BrokerError {
         Unmoved::Ever(what) => BrokerError::StoreFailed { what: what.to_string() },
     }
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use futures::future::join;
+
+    use super::*;
+    use crate::server::faults_for_tests::FaultyBroker;
+    use crate::server::for_tests::until;
+
+    /// Stores a half message with an order key. Returns the requests for its rollback and for its turn.
+    async fn ordered(broker: &FaultyBroker, id: &str) -> (TransactionRequest, TransactionRequest) {
+        let text = format!("PGROUP\u{1}pg\u{2}UNIQ_KEY\u{1}{id}\u{2}REAL_TOPIC\u{1}T\u{2}TRAN_ORDER_KEY\u{1}k\u{2}");
+        let stored = broker.put(system::TRANS_HALF_TOPIC, b"body", &text).await;
+        let half = Place { offset: stored.queue_offset, position: stored.physical };
+        let decision = Decision::Rollback;
+        (
+            TransactionRequest::End { half, group: "pg".into(), id: None, decision, from_check: false },
+            TransactionRequest::Turn { half, group: "pg".into(), id: None, gives_up: false },
+        )
+    }
+
+    #[tokio::test]
+    async fn a_transaction_gets_no_turn_while_its_rollback_is_being_stored() {
+        let broker = FaultyBroker::start("").await;
+        let (rollback, turn) = ordered(&broker, "placed").await;
+        let (_, turn) = join(broker.transactions.request(rollback), broker.transactions.request(turn)).await;
+        assert!(matches!(turn, Err(BrokerError::TransactionEnded { .. })), "{turn:?}");
+    }
+
+    #[tokio::test]
+    async fn a_transaction_gets_its_turn_only_once_the_decision_before_it_is_durable() {
+        let broker = FaultyBroker::start("syncFlushTimeout=50\n").await;
+        let (rollback, _) = ordered(&broker, "placed").await;
+        let (_, turn) = ordered(&broker, "paid").await;
+        let stall = broker.stall_syncs().await;
+        for request in [rollback, turn.clone()] {
+            let outcome = broker.transactions.request(request).await;
+            assert!(matches!(outcome, Err(BrokerError::OutcomeUnknown { .. })), "{outcome:?}");
+        }
+        drop(stall);
+        until(&broker, || broker.log.store.confirmed() == broker.log.store.end()).await;
+        assert_eq!(broker.transactions.request(turn).await, Ok(()));
+    }
+}

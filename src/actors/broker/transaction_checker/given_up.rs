@@ -120,3 +120,97 @@ fn undecided(log: &Log, below: PhysicalOffset) -> Result<Vec<(QueueOffset, Queue
     }
     Ok(entries)
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::super::TransactionRequest;
+    use super::*;
+    use crate::actors::broker::flushed_progress::FlushedProgress;
+    use crate::actors::state::QueueCache;
+    use crate::frontend::Backend;
+    use crate::proto::message::seal;
+    use crate::server::faults_for_tests::FaultyBroker;
+    use crate::server::for_tests::until;
+    use crate::store::Trouble;
+
+    const GIVEN_UP: &str = system::TRANS_CHECK_MAX_TIME_TOPIC;
+    const TEXT: &str = "PGROUP\u{1}pg\u{2}UNIQ_KEY\u{1}K1\u{2}REAL_TOPIC\u{1}T\u{2}REAL_QID\u{1}0\u{2}";
+
+    /// The state of a checker that has not read the log.
+    fn checker(Backend { node, log, tables, peers, .. }: &Backend) -> State {
+        State {
+            node: Arc::clone(node),
+            log: Arc::clone(log),
+            tables: Arc::clone(tables),
+            peers: peers.clone(),
+            half_messages: Arc::default(),
+            queues: QueueCache::default(),
+            ledger: None,
+            pending: Vec::new(),
+            pass: None,
+            rounds: 0,
+            followed: node.now(),
+            progress: FlushedProgress::new(),
+            saved: None,
+            counted: None,
+            doubtful_end: PhysicalOffset(0),
+            save_armed: false,
+            stopped: false,
+            reading: Trouble::default(),
+            writing: Trouble::default(),
+        }
+    }
+
+    /// The oldest position that given-up messages hold, if the log is durable up to `safe`.
+    fn held(log: &Log, safe: PhysicalOffset) -> Option<PhysicalOffset> {
+        let mut parked = Parked::default();
+        add_undecided(&mut parked, log, safe).unwrap();
+        parked.holds.first().map(|hold| hold.position)
+    }
+
+    #[tokio::test]
+    async fn a_durable_copy_with_its_marker_stands_for_a_given_up_message() {
+        let broker = FaultyBroker::start("").await;
+        let log = &*broker.log;
+        let original = broker.put(GIVEN_UP, b"body", TEXT).await;
+        let mut checker = checker(&broker);
+        log.store.queues.set_max(0);
+        assert!(checker.roll_given_up_below(original.end).await.is_err(), "the marker has no queue");
+        assert_eq!(log.store.stored_end(GIVEN_UP, 0), 1);
+
+        log.store.queues.set_max(usize::MAX);
+        checker.roll_given_up_below(original.end).await.unwrap();
+        let (_, copy) = undecided(log, EVERYTHING).unwrap()[0];
+        assert_eq!(held(log, PhysicalOffset(copy.end().0 - 1)), Some(original.physical));
+        assert_eq!(held(log, copy.end()), Some(copy.physical));
+
+        let resume = TransactionRequest::Resume { position: original.physical };
+        assert_eq!(broker.transactions.request(resume).await, Ok(()));
+        assert_eq!(held(log, EVERYTHING), None);
+    }
+
+    #[tokio::test]
+    async fn a_marker_that_a_crash_has_left_alone_decides_nothing() {
+        let broker = FaultyBroker::start("").await;
+        let original = broker.put(GIVEN_UP, b"body", TEXT).await;
+        let marker = mark(&broker.record(GIVEN_UP, b"body", TEXT), original.physical);
+        let of_another = TEXT.replace("K1", "K2");
+        for (topic, text) in [("T", TEXT), (system::TRANS_HALF_TOPIC, of_another.as_str())] {
+            broker.append(&[marker, broker.record(topic, b"body", text)]).await;
+            assert_eq!(held(&broker.log, EVERYTHING), Some(original.physical), "before a record of {topic}");
+        }
+    }
+
+    #[tokio::test]
+    async fn no_crash_keeps_a_given_up_message_without_its_op_record() {
+        let settings = "transactionCheckMax=0\ntransactionTimeOut=0\ntransactionCheckInterval=100\n";
+        let broker = FaultyBroker::start(settings).await;
+        broker.put(system::TRANS_HALF_TOPIC, b"body", TEXT).await;
+        until(&broker, || broker.log.store.stored_end(GIVEN_UP, 0) > 0).await;
+        let position = held(&broker.log, EVERYTHING).unwrap();
+        assert!(seal::is_continued(&restore::read(&broker.log, position, &mut Vec::new()).unwrap()));
+    }
+}

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use metaq::env::{Clock, Env, Millis, real};
 use metaq::proto::QueueOffset;
 use metaq::proto::message::ids::parse_offset_message_id;
-use metaq::proto::remoting::{Command, own_request, request};
+use metaq::proto::remoting::{Command, own_request, request, response};
 
 use crate::support::{
     Broker, Client, Message, bodies, create_group, create_topic, eventually, messages, pull_command, send_command,
@@ -102,6 +102,27 @@ async fn a_message_in_a_long_level_outlives_its_segment() {
     assert_eq!(bodies(&came), ["one", "two"]);
     assert!(came[0].stored >= sent.plus(7 * 24 * HOUR_MS));
     assert_eq!(came[0].property("TAGS"), Some("T"));
+}
+
+#[tokio::test]
+async fn open_transactions_outlive_their_segment_and_keep_their_turns() {
+    let broker = Broker::start(KEEP_NOTHING).await;
+    let client = broker.client().await;
+    let ordered = |id| to_queue(0, "a", &[HALF[0], HALF[1], ("UNIQ_KEY", id), ("TRAN_ORDER_KEY", "order")]);
+    let placed = client.get(ordered("placed")).await;
+    let paid = client.get(ordered("paid")).await;
+    client.get(ordered("placed")).await;
+    fill_segments(&client).await;
+    let broker = broker.restarted().await;
+    wait_deleted(&broker, SEGMENT).await;
+
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    let mut turn = commit(&paid).with("asksTurn", "true");
+    turn.ext.set("commitOrRollback", "0");
+    assert_eq!(client.ask(turn.clone()).await.code, response::SYSTEM_BUSY);
+    client.get(commit(&placed)).await;
+    client.get(turn).await;
 }
 
 #[tokio::test]
