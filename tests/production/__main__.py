@@ -300,7 +300,7 @@ def parse_for_delivery(words: list[str]) -> argparse.Namespace:
     add = parser.add_argument
     add("cells", nargs="*", metavar="CELL", help="such as cpp-push, or a pattern such as 'go-*' (default: all)")
     add("--event", action="append", metavar="NAME", help="such as drain, or a pattern; repeatable (default: all)")
-    add("--short", action="store_true", help=f"for CI: {' and '.join(delivery.SHORT_EVENTS)}, with a few clients")
+    add("--short", action="store_true", help=f"only {' and '.join(delivery.SHORT_EVENTS)}, with a few clients")
     options = parser.parse_intermixed_args(words)
     if unknown := [pattern for pattern in options.cells if not cells.matching([pattern], cells.RELEASED)]:
         parser.error(f"no such cell: {', '.join(unknown)}; there are {', '.join(it.name for it in cells.RELEASED)}")
@@ -313,7 +313,7 @@ def parse_for_procedures(words: list[str]) -> argparse.Namespace:
     parser = common_parser("tests/production/run procedures", "The manual's procedures, with the lines of its pages.")
     add = parser.add_argument
     add("names", nargs="*", metavar="NAME", help="such as new-ca, or a pattern such as '*-slow-a' (default: all)")
-    add("--short", action="store_true", help=f"for CI: {' and '.join(procedures.SHORT)}")
+    add("--short", action="store_true", help=f"only {' and '.join(procedures.SHORT)}")
     add("--from-commit", dest="old_commit", default="HEAD", metavar="REV", help="has the `deploy` folder of OLD_BINARY")
     options = parser.parse_intermixed_args(words)
     if unknown := [pattern for pattern in options.names if not procedures.matching([pattern])]:
