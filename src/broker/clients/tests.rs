@@ -1,3 +1,5 @@
+mod filters;
+
 use super::*;
 use crate::broker::groups::start::{RequestedStart, Wish};
 use crate::broker::groups::{GroupRules, GroupTable};
@@ -128,6 +130,18 @@ fn broadcasting_groups_and_silent_groups_are_not_told() {
     config.notify_consumer_ids_changed_enable = false;
     broker.groups.update(vec![config], WALL, &mut Vec::new()).unwrap();
     assert_eq!(notified(&broker.beat(2, &consumer("b", &[("t", "*", 1)]), 0).1), Vec::<Vec<u64>>::new());
+}
+
+#[test]
+fn a_group_only_broadcasts_while_it_has_members_and_none_shares_offsets() {
+    let mut broker = broker();
+    assert!(!broker.clients.consumers.only_broadcasts("g"));
+    let mut data = consumer("a", &[("t", "*", 1)]);
+    data.consumer_data_set[0].message_model = MessageModel::Broadcasting;
+    broker.beat(1, &data, 0);
+    assert!(broker.clients.consumers.only_broadcasts("g"));
+    broker.beat(2, &consumer("b", &[("t", "*", 1)]), 0);
+    assert!(!broker.clients.consumers.only_broadcasts("g"));
 }
 
 #[test]

@@ -621,6 +621,31 @@ mod tests {
     }
 
     #[test]
+    fn another_masters_pause_is_adopted_and_saved_unless_somebody_has_set_the_group_here() {
+        let mut groups = table(true);
+        groups.find_or_create("implicit", WALL, &mut Vec::new());
+        groups.update(vec![SubscriptionGroupConfig::new("set")], WALL, &mut Vec::new()).unwrap();
+        for (name, is_adopted) in [("missing", true), ("implicit", true), ("set", false)] {
+            let mut paused = SubscriptionGroupConfig::new(name);
+            paused.attributes.insert(crate::broker::throttle::PAUSED.into(), "true".into());
+            let mut out = Vec::new();
+            groups.adopt(paused, WALL, &mut out);
+            assert_eq!(groups.get(name).unwrap().limit().is_paused, is_adopted, "{name}");
+            assert_eq!(out.contains(&Effect::PersistGroups), is_adopted, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_group_that_becomes_orderly_is_saved() {
+        let mut groups = table(true);
+        groups.find_or_create("g", WALL, &mut Vec::new());
+        let mut out = Vec::new();
+        groups.make_orderly("g", WALL, &mut out);
+        assert!(groups.get("g").unwrap().config().consume_message_orderly);
+        assert_eq!(out, [Effect::PersistGroups]);
+    }
+
+    #[test]
     fn a_group_can_be_kept_from_one_topic() {
         let mut groups = table(true);
         let mut out = Vec::new();

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use super::catch_up::{CatchUp, can_copy_from, group_update, read_permissions, topic_update};
 use super::first_users::{has_stale_users, must_ask};
 use super::key_lists::{KeyLists, are_routes_complete};
-use super::late_queues::{LateQueues, Queues, Reason, consumers};
+use super::late_queues::{LateQueues, Queues, Reason, consumers, limited_groups};
 use super::pace::Pace;
 use crate::broker::attributes::CREATOR;
+use crate::broker::throttle::PAUSED;
 use crate::broker::topics::{TopicRules, TopicTable};
 use crate::env::Millis;
 use crate::proto::body::{
@@ -220,6 +221,18 @@ fn retries_broadcasts_and_deleted_rows_are_not_seeded() {
     table.offset_table.insert("A@uncommitted".to_owned(), [(0, -1)].into());
     let behind = neighbour(vec![deletion_of(orders()), deletion_of(Row::Group("deleted".to_owned()))]);
     assert_eq!(consumers(&behind, &table), [("A".to_owned(), "g".to_owned())]);
+}
+
+#[test]
+fn a_neighbours_pause_counts_unless_the_group_is_about_to_be_deleted_there() {
+    let paused = |name: &str| {
+        let mut config = SubscriptionGroupConfig::new(name);
+        config.attributes.insert(PAUSED.into(), "true".into());
+        (name.to_owned(), config)
+    };
+    let behind = neighbour(vec![deletion_of(Row::Group("deleted".into())), copy_of(Row::Group("updated".into()))]);
+    let limited = limited_groups(&behind, ["deleted", "kept", "updated"].map(paused).into());
+    assert_eq!(Vec::from_iter(limited.iter().map(|config| config.group_name.as_str())), ["kept", "updated"]);
 }
 
 #[test]

@@ -227,6 +227,15 @@ fn a_dismissal_ends_only_what_it_names_and_moves_the_group_past_nothing_else() {
 }
 
 #[test]
+fn a_dismissal_does_not_move_a_group_past_messages_that_it_was_reset_to() {
+    let mut table = begun(&[First::at(30)]);
+    record(&mut table, 10..20, Seek);
+    table.reset("g", QUEUE, 10, &mut Vec::new());
+    dismiss(&mut table, 10..20, Seek);
+    assert_eq!((offset_of(&table), missed(&table)), (Some(10), vec![]));
+}
+
+#[test]
 fn inv_acc_4_a_removed_queue_is_missed_only_where_it_has_unread_messages() {
     for (position, unread) in [(0, Some(20..50)), (30, Some(30..50)), (50, None)] {
         let mut table = begun(&[First::at(position)]);
@@ -303,6 +312,26 @@ fn inv_sb_2_a_log_that_may_lack_retries_leads_members_back_to_the_groups_positio
         let mut table = begun(&[First::at(2)]);
         table.take_over(TakeOver { may_lack_retries, ..after_a_crash() });
         assert_eq!(pull(&mut table, QUEUE, 5, by(Reader::Push)), led_to);
+    }
+}
+
+#[test]
+fn a_group_that_begins_hours_after_a_takeover_is_owed_all_since_only_if_messages_are_known_to_be_lost() {
+    for may_lack_retries in [true, false] {
+        let mut table = begun(&[]);
+        table.take_over(TakeOver { may_lack_retries, ..after_a_crash() });
+        assert_eq!(table.latest_start(WALL.plus(DAY_MS / 2)).is_some(), may_lack_retries);
+    }
+}
+
+#[test]
+fn inv_acc_4_a_position_from_a_deleted_topic_goes_on_at_the_new_queues_origin_and_has_missed_nothing() {
+    for (first, position) in [(First::at(3), 10), (provisional(3), 10), (First::at(12), 12)] {
+        let mut table = begun(&[first]);
+        table.take_over(TakeOver { offsets_of: &|_, _| 10..15, ..after_a_crash() });
+        assert_eq!(offset_of(&table), Some(position), "{first:?}");
+        assert_eq!(pull(&mut table, QUEUE, position, Visit { min: 10, ..by(Reader::Push) }), None, "{first:?}");
+        assert_eq!((offset_of(&table), missed(&table)), (Some(position), vec![]), "{first:?}");
     }
 }
 

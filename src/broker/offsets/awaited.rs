@@ -73,8 +73,10 @@ impl OffsetTable {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::broker::QueueKey;
     use crate::broker::offsets::Who;
     use crate::broker::role::Role;
+    use crate::proto::body::misses::{Miss, MissCause};
 
     fn commit(table: &mut OffsetTable, group: &str, queue_id: i32, offset: i64) {
         table.commit(group, ("Orders", queue_id), offset, (Who::Other, None), Millis(0), &mut Vec::new());
@@ -89,6 +91,10 @@ mod tests {
         commit(&mut master, "billing", 0, 5);
         commit(&mut master, "shipping", 0, 7);
         master.reset("billing", ("Orders", 1), 3, &mut Vec::new());
+        for (table, queue_id) in [(&mut slave, 0), (&mut master, 1)] {
+            let miss = Miss::new(0..2, MissCause::Seek, Millis(0));
+            table.add_miss("billing", &QueueKey::new("Orders", queue_id), miss, &mut Vec::new());
+        }
         master.await_save("billing", "Orders", &mut Vec::new());
 
         let entries = master.awaited_since(0).unwrap();
@@ -98,5 +104,15 @@ mod tests {
         assert_eq!((slave.awaited_since(0), slave.len()), (Some(entries), 2));
         assert_eq!(effects, [Effect::PersistCommits]);
         assert_eq!(master.awaited_since(master.awaited_commits()), Some(OffsetEntries::new()));
+    }
+
+    #[test]
+    fn the_progress_of_transactions_does_not_reach_a_slave_ahead_of_the_log() {
+        let mut master = OffsetTable::new(500, 1_000);
+        let mut slave = OffsetTable::new(500, 1_000).with_role(Role::slave(1));
+        commit(&mut master, TRANS_CONSUMER_GROUP, 0, 5);
+        master.await_save(TRANS_CONSUMER_GROUP, "Orders", &mut Vec::new());
+        slave.mirror_awaited(master.awaited_since(0).unwrap(), Millis(0), &mut Vec::new());
+        assert_eq!(slave.committed_offset(TRANS_CONSUMER_GROUP, "Orders", 0), None);
     }
 }

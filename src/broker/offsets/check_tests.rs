@@ -366,15 +366,17 @@ fn the_offset_from_before_a_reset_is_no_commit_until_the_group_has_got_there_aga
 
 #[test]
 fn the_offset_from_before_a_reset_to_the_end_is_no_commit_unless_the_member_pulls_there() {
-    let mut master = Master::with(Some(First::at(5)), 30);
-    let member = client(Reader::Pull, 1);
-    master.table.reset("g", QUEUE, 30, &mut Vec::new());
-    assert_eq!(master.pull(&member, 5, None), Err(Lead::Moved(30)));
-    master.pull(&member, 30, None).unwrap();
-    master.wait(10 * RESET_GUARD_MS as i64);
-    assert_eq!((master.commit(&member, 5), master.position()), (Admission::Ignored, Some(30)));
-    master.pull(&member, 5, None).unwrap();
-    assert_eq!((master.commit(&member, 5), master.position()), (Admission::Admitted, Some(5)));
+    for resets in [1, 2] {
+        let mut master = Master::with(Some(First::at(5)), 30);
+        let member = client(Reader::Pull, 1);
+        (0..resets).for_each(|_| master.table.reset("g", QUEUE, 30, &mut Vec::new()));
+        assert_eq!(master.pull(&member, 5, None), Err(Lead::Moved(30)));
+        master.pull(&member, 30, None).unwrap();
+        master.wait(10 * RESET_GUARD_MS as i64);
+        assert_eq!((master.commit(&member, 5), master.position()), (Admission::Ignored, Some(30)), "{resets} resets");
+        master.pull(&member, 5, None).unwrap();
+        assert_eq!((master.commit(&member, 5), master.position()), (Admission::Admitted, Some(5)));
+    }
 }
 
 #[test]

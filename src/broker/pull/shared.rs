@@ -65,3 +65,59 @@ impl MessageFilter for SharedFilter<'_> {
         self.is_stopped || self.own.is_exhausted() || self.members.iter().map(ExactTags::fuel).sum::<u64>() >= FUEL
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::Millis;
+    use crate::proto::PhysicalOffset;
+    use crate::proto::filter::{ExpressionType, Filter, SubscriptionData};
+    use crate::proto::message::hash::tags_code;
+    use crate::proto::message::{NewRecord, encode_record, patch_offsets, properties};
+
+    fn member(tags: &str) -> Arc<Subscribed> {
+        let data = SubscriptionData::new("t", ExpressionType::Tag, tags, 1).unwrap();
+        Arc::new(Subscribed { filter: Filter::of(&data).map(Arc::new), data })
+    }
+
+    fn message(tag: &str) -> (EntryForFilter, Vec<u8>) {
+        let mut text = String::new();
+        properties::append(&mut text, properties::TAGS, tag);
+        let host = "1.2.3.4:5".parse().unwrap();
+        let new = NewRecord {
+            topic: "t",
+            queue_id: 0,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp: Millis(1),
+            born_host: host,
+            store_host: host,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body: b"body",
+            properties: &text,
+            edits: &[],
+        };
+        let (offset, physical) = (QueueOffset(7), PhysicalOffset(0));
+        let mut record = Vec::new();
+        encode_record(&mut record, &new).unwrap();
+        patch_offsets(&mut record, offset, physical, Millis(1));
+        (EntryForFilter { offset, tags_code: tags_code(tag), physical, size: record.len() as u32 }, record)
+    }
+
+    /// The reader's own filter is not among those of the members, as before its heartbeat.
+    #[test]
+    fn a_reader_gets_its_own_messages_and_leaves_only_those_that_another_member_wants() {
+        let modules = Modules::default();
+        let members = [member("refunded"), member("shipped")];
+        let filter = Filter::compile(&ExpressionType::Sql92, "TAGS = 'paid'").unwrap();
+        for (tag, is_own, is_left) in [("paid", true, false), ("refunded", false, true), ("other", false, false)] {
+            let (entry, record) = message(tag);
+            let mut own = Chosen::new(&filter, &modules).unwrap();
+            let mut shared = SharedFilter::new(&mut own, &members, &modules);
+            assert_eq!(shared.matches_entry(&entry) && shared.matches_record(&record), is_own, "{tag}");
+            assert_eq!(shared.stop(), is_left.then_some(entry.offset), "{tag}");
+            assert_eq!(shared.is_for_others(&record), is_left, "{tag}");
+        }
+    }
+}

@@ -1,7 +1,7 @@
 //! Consumers of a broker that says what a test wants.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use metaq::client::{Action, Client};
 use metaq::proto::body::{HeartbeatData, from_slice};
@@ -100,6 +100,32 @@ async fn a_reader_that_commits_nothing_goes_on_where_the_broker_has_moved_it() {
     let queues = client.admin().queues("Orders").await.unwrap();
     let mut reader = client.reader().assign(queues).start().await.unwrap();
     assert_eq!(poll(&mut reader, 1).await, ["m0"]);
+}
+
+/// Another member may have had the queue in between, and what it has consumed must not come again.
+#[tokio::test]
+async fn a_member_with_auto_commit_commits_a_moved_offset_and_goes_on_at_its_groups_offset() {
+    let is_committed = AtomicBool::new(false);
+    let (nameserver, broker) = broker(move |command| match (command.code, command.ext("queueOffset")) {
+        (request::QUERY_CONSUMER_OFFSET, _) => {
+            Some(Response::success().with("offset", if is_committed.load(Ordering::SeqCst) { "4" } else { "7" }))
+        }
+        (request::PULL_MESSAGE, Some("7")) => {
+            Some(Response { code: response::PULL_OFFSET_MOVED, ..found(2, Vec::new()) })
+        }
+        (request::UPDATE_CONSUMER_OFFSET, _) => {
+            is_committed.store(true, Ordering::SeqCst);
+            None
+        }
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let _consumer = client.pull_consumer("cg").subscribe("Orders", "*").start().await.unwrap();
+    let is_moved = |pull: &Command| pull.ext("queueOffset") != Some("7");
+    let pull = eventually(async || broker.asked(request::PULL_MESSAGE).into_iter().find(is_moved)).await;
+    assert_eq!(broker.asked(request::UPDATE_CONSUMER_OFFSET)[0].ext("commitOffset"), Some("2"));
+    assert_eq!(pull.ext("queueOffset"), Some("4"));
 }
 
 /// Regression test: the broker refused the hand-back, and the message was lost.

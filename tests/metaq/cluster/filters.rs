@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use futures::future::join;
 use metaq::proto::body::{ConsumeType, ConsumerData, MessageModel};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
-use metaq::proto::remoting::{Command, response};
+use metaq::proto::remoting::{Command, request, response};
 
-use crate::support::{Broker, Client, bodies, heartbeat, heartbeat_of, messages, next_offset, pull_command};
+use crate::support::{
+    Broker, Client, LIMIT, bodies, create_topic, eventually, heartbeat, heartbeat_of, messages, next_offset,
+    pull_command,
+};
 
 async fn member(broker: &Broker, name: &str, tags: &str) -> Client {
     let client = broker.client().await;
@@ -115,4 +119,37 @@ async fn pull_consumers_that_subscribe_to_everything_count_with_the_tags_of_thei
     assert_eq!(next_offset(&pull(&old, "paid", 0).await), 0);
     pull(&old, "*", 3).await;
     assert!(!warns(&old).await);
+}
+
+/// The response to a long poll by the member's subscription, during which it sends `change` and then a message with the
+/// tag `refunded` and one with `paid`.
+async fn poll_across(member: &Client, change: Command) -> Command {
+    member.get(create_topic("Orders", 1, "")).await;
+    let mut poll = pull_command("cg", "Orders", 0, LIMIT);
+    poll.ext.set("sysFlag", "2");
+    let meanwhile = async {
+        eventually(async || member.runtime_info().await["parkedPulls"] == "1").await;
+        member.get(change).await;
+        for tag in ["refunded", "paid"] {
+            member.send("Orders", tag, &[("TAGS", tag)]).await;
+        }
+    };
+    join(member.ask(poll), meanwhile).await.0
+}
+
+#[tokio::test]
+async fn a_long_poll_gets_nothing_that_its_member_has_unsubscribed_from_meanwhile() {
+    let broker = Broker::start("").await;
+    let client = member(&broker, "a", "*").await;
+    let pulled = poll_across(&client, heartbeat("a", "cg", "Orders", ("paid", 1))).await;
+    assert!(!bodies(&messages(&pulled.body)).contains(&"refunded"));
+}
+
+#[tokio::test]
+async fn the_long_poll_of_a_member_that_has_left_is_not_served_with_the_filter_of_another() {
+    let broker = Broker::start("").await;
+    let old = member(&broker, "old", "paid").await;
+    let _new = member(&broker, "new", "paid || refunded").await;
+    let leave = Command::request(request::UNREGISTER_CLIENT).with("clientID", "old").with("consumerGroup", "cg");
+    assert_eq!(poll_across(&old, leave).await.code, response::SUBSCRIPTION_NOT_LATEST);
 }

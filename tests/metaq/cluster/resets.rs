@@ -11,7 +11,7 @@ use metaq::proto::remoting::{Command, Language, Response, own_request, request, 
 use super::locks::with_messages;
 use crate::support::{
     Broker, Client, bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command,
-    send_command, update_settings,
+    query_offset, send_command, update_settings,
 };
 
 const RESET: i32 = 21;
@@ -269,6 +269,7 @@ async fn offsets_and_queues_that_do_not_exist_are_not_committed() {
     assert_eq!(client.ask(pull).await.code, 19);
     assert_eq!(client.committed("cg").await, 10, "nor with a pull");
     assert_eq!(ask(0, -1).await.code, 0);
+    assert_eq!(broker.client().await.ask(query_offset("cg", false)).await.code, 22, "-1 stands for no offset");
     let mut query = Command::request(request::QUERY_CONSUMER_OFFSET);
     for (name, value) in [("consumerGroup", "cg"), ("topic", "Orders"), ("queueId", "7"), ("setZeroIfNotFound", "true")]
     {

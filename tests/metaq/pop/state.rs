@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use super::*;
 use crate::released::unpack;
 use crate::store::support::failing_world;
-use crate::support::{Broker, bodies, eventually};
+use crate::support::{Broker, bodies, commit_offset, create_topic, eventually, heartbeat, send_command};
 
 const HOUR: u64 = 3_600_000;
 
@@ -55,6 +55,34 @@ async fn a_group_changes_between_pop_and_pull_without_a_gap() {
     client.get(of_queue(request::UPDATE_CONSUMER_OFFSET, 0).with("commitOffset", "5")).await;
     let broker = broker.restarted().await;
     assert_eq!(offsets(&receive(&broker.client().await, pop(4, HOUR, 0)).await), [5]);
+}
+
+/// After a restart, the ledger would replace the offset.
+#[tokio::test]
+async fn a_commit_that_ends_a_ledger_fails_if_the_log_cannot_store_that_end() {
+    let (env, faults) = failing_world();
+    let broker = Broker::start_in(env, "flushDiskType=SYNC_FLUSH\nsyncFlushTimeout=600000\n").await;
+    let client = broker.client().await;
+    send_many(&client, 2, &[]).await;
+    receive(&client, pop(1, HOUR, 0)).await;
+    // The log stays unwritable after a failed fsync. The file of offsets does not.
+    faults.syncs_fail.store(true, Ordering::Relaxed);
+    assert_ne!(client.ask(send_command(TOPIC, "refused", &[])).await.code, response::SUCCESS);
+    faults.syncs_fail.store(false, Ordering::Relaxed);
+    assert_ne!(client.ask(commit_offset(GROUP, 1)).await.code, response::SUCCESS);
+}
+
+#[tokio::test]
+async fn the_receive_that_makes_its_group_orderly_fails_if_that_cannot_be_saved() {
+    let (env, faults) = failing_world();
+    let broker = Broker::start_in(env, "").await;
+    let client = broker.client().await;
+    client.get(create_topic(TOPIC, 1, "+message.type=FIFO")).await;
+    // The group begins beforehand, so that the receive has nothing else to save.
+    client.get(heartbeat("c", GROUP, TOPIC, ("*", 0))).await;
+    faults.quota_used_up.store(true, Ordering::Relaxed);
+    let answer = client.ask(pop(1, HOUR, 0).with("orderByGroup", "true")).await;
+    assert!(![response::SUCCESS, response::POLLING_TIMEOUT].contains(&answer.code), "{answer:?}");
 }
 
 /// What Apache's broker leaves: the group's offset and, if its timer is on, how far that has come.

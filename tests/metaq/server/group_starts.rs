@@ -268,6 +268,26 @@ async fn a_topics_first_group_gets_the_old_messages_of_a_master_that_has_had_no_
 }
 
 #[tokio::test]
+async fn a_topics_first_group_gets_its_old_messages_despite_its_own_offset_in_another_queue_and_a_tools() {
+    for member in [push("cg"), pull("cg")] {
+        let broker = Broker::start(OLD_LOG).await;
+        let client = broker.client().await;
+        client.get(create_topic("Orders", 2, "")).await;
+        client.send("Orders", "old", &[]).await;
+        client.wait_messages("audit", "Orders", 0).await;
+        client.get(create_group(r#"{"groupName":"cg"}"#)).await;
+        for group in ["cg", "TOOLS_CONSUMER"] {
+            let mut commit = commit_offset(group, 0);
+            commit.ext.set("queueId", "1");
+            client.get(commit).await;
+        }
+        let kind = member.consume_type;
+        client.join_as(member, 1).await;
+        assert_eq!(client.first_offset("cg").await, Some(0), "{kind:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_pull_before_any_heartbeat_is_moved_back_to_the_groups_start_at_another_master() {
     let (first_broker, second_broker) = old_masters().await;
     let first = first_broker.client().await;
@@ -598,6 +618,24 @@ async fn a_master_on_a_copy_leads_a_running_consumer_back_to_what_its_group_had_
     let client = broker.client().await;
     client.join_as(push("cg"), 1).await;
     assert_eq!(client.served_at("cg", 5).await, 2, "it may have sent 2 to 4 back, and the copy lacks their retries");
+}
+
+#[tokio::test]
+async fn a_group_that_subscribed_before_a_master_took_over_is_owed_all_since_its_subscription() {
+    let broker = Broker::start(OLD_LOG).await;
+    let client = broker.client().await;
+    send(&client, 0..1).await;
+    let subscribed = broker.env.clock.now().0;
+    send(&client, 1..3).await;
+
+    let broker = broker.restarted_after(async |_, root| {
+        let file = root.join("config/consumerOffset.json");
+        std::fs::write(file, r#"{"isCopy":true,"offsetTable":{"Orders@earlier":{0:0}}}"#).unwrap();
+    });
+    let broker = broker.await;
+    let client = broker.client().await;
+    client.join_as(push("cg"), subscribed).await;
+    assert_eq!(client.first_offset("cg").await, Some(1));
 }
 
 #[test]

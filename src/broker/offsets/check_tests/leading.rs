@@ -147,6 +147,31 @@ fn after_a_reset_a_members_old_offset_is_ignored_only_if_it_lay_beyond_the_end()
 }
 
 #[test]
+fn during_a_replay_its_commits_count_and_a_members_old_offset_does_not_wherever_that_came_from() {
+    let [old, new] = [2, 3].map(|number| client(Pull, number));
+    let reset = |mut master: Master| {
+        master.table.reset("g", QUEUE, 0, &mut Vec::new());
+        master
+    };
+    let at = |position: i64| Master::with(Some(First::at(position)), 15);
+    let mut led_back = after_a_lost_tail(Pull);
+    led_back.pull(&old, 14, None).unwrap_err();
+    let mut ahead = reset(at(5));
+    assert_eq!(ahead.pull(&old, 14, None), Err(Lead::Moved(0)));
+    for (case, mut master) in [
+        ("the group's position", reset(at(14))),
+        ("the position before an earlier reset", reset(reset(at(14)))),
+        ("a lost tail", reset(led_back)),
+        ("an earlier master", ahead),
+    ] {
+        assert_eq!(master.pull(&new, 0, None), Ok(0..10), "{case}");
+        master.wait(HOUR_MS);
+        assert_eq!((master.commit(&old, 14), master.position()), (Admission::Ignored, Some(0)), "{case}");
+        assert_eq!((master.commit(&new, 10), master.position()), (Admission::Admitted, Some(10)), "{case}");
+    }
+}
+
+#[test]
 fn a_broadcasting_member_that_is_reset_to_its_own_offset_is_told_once() {
     let mut master = Master::with(None, 15);
     let member = client(Broadcasting, 1);

@@ -59,6 +59,24 @@ fn inv_acc_2_a_broadcasting_member_that_has_followed_is_led_back_again_after_a_s
     }
 }
 
+/// A foreign client keeps the higher offset in its file. metaq's library drops it.
+#[test]
+fn a_broadcasting_member_that_restarts_below_its_old_offset_is_led_back_again_unless_it_is_of_the_library() {
+    let mut master = Master { end: 50, ..after_a_lost_tail(Broadcasting) };
+    let [far, near] = [2, 3].map(|number| client(Broadcasting, number));
+    let library = Client { is_of_library: true, ..client(Broadcasting, 4) };
+    for (member, old) in [(&far, 40), (&near, 7), (&library, 40)] {
+        assert_eq!(master.pull(member, old, None), Err(Lead::Retry(5)));
+        assert_eq!(master.pull(member, 5, None), Ok(5..15));
+        master.wait(HOUR_MS);
+    }
+    assert_eq!(master.pull(&far, 15, None), Ok(15..25));
+
+    master.restart(50, false);
+    assert_eq!(master.pull(&far, 40, None), Err(Lead::Retry(5)));
+    assert_eq!(master.pull(&library, 15, None), Ok(15..25));
+}
+
 #[test]
 fn a_new_member_may_begin_at_a_commit_above_the_mark_unless_the_group_broadcasts() {
     for (reader, outcome) in [(Pull, Ok(12..15)), (Broadcasting, Err(Lead::Retry(5)))] {
