@@ -246,3 +246,20 @@ impl Store {
         bases.try_for_each(|base| queue.remove_first_file(&self.files, base))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::env::real;
+    use crate::store::testing::SmallLog;
+
+    /// A slave whose log begins earlier learns the end from the deleted topic's records.
+    #[test]
+    fn a_queue_that_continues_a_deleted_one_has_expired_for_a_log_without_the_old_records() {
+        let log = SmallLog::of(&["T"]);
+        let store = &log.store;
+        real::block_on(store.delete_topics(&["T"])).unwrap();
+        store.queue_or_create("T", 0).unwrap();
+        assert!(store.queues_below(0).next.is_empty());
+        assert_eq!(store.queues_below(store.end().0).next["T"][&0], 1);
+    }
+}

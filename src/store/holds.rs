@@ -394,3 +394,6 @@ impl Store {
         Ok(entries.pop().map(|(_, entry)| entry))
     }
 }
+
+#[cfg(test)]
+mod tests;

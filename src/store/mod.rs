@@ -87,4 +87,6 @@ pub use {
 };
 
 #[cfg(test)]
+pub(crate) mod testing;
+#[cfg(test)]
 mod tests;

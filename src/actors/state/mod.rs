@@ -60,3 +60,6 @@ pub(crate) use shared_offsets::SharedOffsets;
 pub(crate) use tables::{LoadedTables, Tables};
 pub(crate) use throttles::{Place, Portion, Throttles};
 pub(crate) use unread_lite::UnreadLite;
+
+#[cfg(test)]
+mod tests;

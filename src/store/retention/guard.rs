@@ -418,6 +418,16 @@ mod tests {
         assert_eq!(guard.refusal(), None);
     }
 
+    #[test]
+    fn a_disk_that_stops_writes_is_cleaned_at_any_hour_even_below_its_max_used_ratio() {
+        let mut guard = guard(RetentionSettings {
+            disk_max_used_space_ratio: 95,
+            clean_file_forcibly_enable: false,
+            ..RetentionSettings::default()
+        });
+        assert_eq!(pass(&mut guard, 92, 3, &segments(&[100, 0]))[1..], [delete(1, DeleteReason::Space)]);
+    }
+
     /// The error names the limit that was hit and the directory.
     #[test]
     fn the_refusal_names_limit_and_directory() {
@@ -458,6 +468,7 @@ mod tests {
             Observation { now: NOW, local_hour: 3, log: space, queues: space, no_space: true, segments: &segments };
         guard.on_pass(&seen, &mut out);
         assert_eq!(out, [delete(1, DeleteReason::Space)], "and nothing younger");
+        assert_eq!(guard.needed(&seen), 1, "also if an abandoned group has not read it");
         assert_eq!(pass(&mut guard, 60, 3, &segments), []);
     }
 
