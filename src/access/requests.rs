@@ -509,7 +509,14 @@ mod tests {
         let forbidden = Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with("group", "g").with("topic", "T");
         let stats = Command::request(request::GET_CONSUME_STATS).with("consumerGroup", "g");
         let mark = |body: &str| Command::request(own_request::MARK_CHANGE).with_body(body);
+        let offset = Command::request(request::QUERY_CONSUMER_OFFSET).with("consumerGroup", "g").with("topic", "T");
+        let offset = offset.with("queueId", "0");
+        let put = |namespace| Command::request(request::PUT_KV_CONFIG).with("namespace", namespace).with("key", "T");
         for (command, expected) in [
+            (offset.clone(), vec![Need::topic("T", read), Need::group("g", read)]),
+            (offset.with("subscribedAt", "1"), vec![Need::topic("T", Actions::SUB), Need::group("g", Actions::SUB)]),
+            (put("ORDER_TOPIC_CONFIG"), vec![Need::topic("T", Actions::CREATE | update)]),
+            (put("other"), vec![Need::cluster(update)]),
             (forbidden.clone(), vec![Need::group("g", read), Need::topic("T", read)]),
             (forbidden.with("readable", "true"), vec![Need::group("g", update), Need::topic("T", read | update)]),
             (stats.with("topicList", "T; ;"), vec![Need::group("g", read), Need::topic("T", read)]),

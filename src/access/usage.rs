@@ -191,6 +191,16 @@ mod tests {
     }
 
     #[test]
+    fn a_closed_connection_of_the_console_makes_room_for_another() {
+        let usage = Usage::default();
+        let enter = || usage.enter_console(&Party::User("shop".into()));
+        let mut open = Vec::from_iter((0..CONSOLE_CONNECTIONS_MAX).map(|_| enter().unwrap()));
+        assert!(enter().is_none());
+        open.pop();
+        assert!(enter().is_some());
+    }
+
+    #[test]
     fn a_connection_counts_once() {
         let usage = Usage::default();
         let enter = |id| usage.enter(&Party::User("shop".into()), ConnectionId(id), Some(1));

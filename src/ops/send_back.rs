@@ -279,3 +279,91 @@ fn copy(
     let origin = properties::find(&plan.properties, properties::RETRY_TOPIC).unwrap_or(&topic);
     Ok(Some(Copied { batch, origin: origin.to_owned(), is_dead_letter: names::is_dlq_topic(&plan.topic) }))
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frontend::Backend;
+    use crate::proto::message::system::SCHEDULE_TOPIC;
+    use crate::server::for_tests::{LIMIT, fill, start, until};
+
+    const GROUP: &str = "cg";
+
+    fn miss(backend: &Backend, offsets: Range<i64>) -> Miss {
+        Miss::new(offsets, MissCause::RefusedSendBack, backend.node.wall())
+    }
+
+    fn refuse(backend: &Backend, topic: &str, offsets: Range<i64>) {
+        backend.tables.offsets().add_miss(GROUP, &QueueKey::new(topic, 0), miss(backend, offsets), &mut Vec::new());
+    }
+
+    fn refused(backend: &Backend) -> Vec<(QueueKey, Range<i64>)> {
+        backend.tables.offsets().refused_send_backs(GROUP)
+    }
+
+    /// A first retry waits at the third delay level.
+    fn retries(backend: &Backend) -> i64 {
+        backend.log.store.stored_end(SCHEDULE_TOPIC, 2)
+    }
+
+    async fn make_up_for(backend: &Backend, refused: Vec<(QueueKey, Range<i64>)>) {
+        let Backend { node, log, tables, .. } = backend;
+        take_back(node, log, tables, &log.cold_reads.lane(None), GROUP, refused).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn each_refused_send_back_gets_one_retry_however_many_heartbeats_come() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "").await;
+        let backend = &*broker.backend();
+        fill(backend, "A", 3).await;
+        let lane = backend.log.cold_reads.lane(None);
+        for offset in 0..3 {
+            refuse(backend, "A", offset..offset + 1);
+            until(backend, || {
+                take_back_refused(&backend.node, &backend.log, &backend.tables, &lane, GROUP);
+                take_back_refused(&backend.node, &backend.log, &backend.tables, &lane, GROUP);
+                refused(backend).is_empty()
+            })
+            .await;
+            assert_eq!(retries(backend), offset + 1);
+        }
+        broker.stop(LIMIT).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_miss_that_is_dismissed_during_a_take_back_gets_no_retry() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "").await;
+        let backend = &*broker.backend();
+        for topic in ["A", "B"] {
+            fill(backend, topic, 2).await;
+            refuse(backend, topic, 0..2);
+        }
+        let at_its_start = refused(backend);
+        backend.tables.offsets().end_miss(GROUP, &QueueKey::new("A", 0), &miss(backend, 1..2), &mut Vec::new());
+        make_up_for(backend, at_its_start).await;
+        assert_eq!((retries(backend), refused(backend).len()), (3, 0));
+        broker.stop(LIMIT).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_take_back_has_only_one_round_of_messages_under_way() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "").await;
+        let backend = &*broker.backend();
+        let count = 3 * TAKEN_BACK_MAX as i64;
+        fill(backend, "A", count as u64).await;
+        refuse(backend, "A", 0..count);
+        let mut taking = Box::pin(make_up_for(backend, refused(backend)));
+        std::future::poll_fn(|context| {
+            let left: i64 = refused(backend).iter().map(|(_, offsets)| offsets.end - offsets.start).sum();
+            assert!(retries(backend) - (count - left) <= TAKEN_BACK_MAX as i64);
+            taking.as_mut().poll(context)
+        })
+        .await;
+        assert_eq!(retries(backend), count);
+        broker.stop(LIMIT).await.unwrap();
+    }
+}

@@ -52,3 +52,48 @@ pub(super) fn entry_at(log: &Log, queue: &ConsumeQueue, offset: u64) -> Result<O
 pub(super) fn is_full(log: &Log, batch: &AppendBatch) -> bool {
     batch.items.len() >= STEP_MESSAGES || batch.bytes.len() as u64 >= STEP_BYTES.min(log.store.segment_size() / 4)
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::OpenMode;
+    use crate::proto::PhysicalOffset;
+    use crate::server::for_tests::{LIMIT, fill, start, until};
+    use crate::store::paths::file_name;
+
+    /// The position that the messages at `offsets` of the topic `T` hold.
+    fn held(log: &Log, offsets: Range<u64>) -> PhysicalOffset {
+        let mut parked = Parked::default();
+        let queue = log.queue("T", 0).unwrap();
+        add(&mut parked, (log, &queue), std::slice::from_ref(&offsets), Waiter::DeadLetters, |size| size).unwrap();
+        parked.holds[0].position
+    }
+
+    #[tokio::test]
+    async fn a_record_that_is_corrupt_for_good_holds_no_segment() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "").await;
+        let backend = broker.backend();
+        fill(&backend, "T", 2).await;
+        let (log, disk) = (&*backend.log, &backend.node.env.disk);
+        let [first, second] = [0..2, 1..2].map(|offsets| held(log, offsets));
+        let segment = disk.open(&data.path().join("commitlog").join(file_name(0)), OpenMode::Write).unwrap();
+        let mut record = vec![0; (second.0 - first.0) as usize];
+        segment.read_at(first.0, &mut record).unwrap();
+        let body = record.windows(4).position(|bytes| bytes == b"body").unwrap();
+        segment.write_at(first.0 + body as u64, b"junk").unwrap();
+        until(&backend, || held(log, 0..2) == second).await;
+        broker.stop(LIMIT).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_batch_of_few_large_copies_is_full_well_before_a_segment() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "mappedFileSizeCommitLog=65536").await;
+        let log = &broker.backend().log;
+        let is_full_at = |bytes: usize| is_full(log, &AppendBatch { bytes: vec![0; bytes], ..AppendBatch::default() });
+        assert_eq!([1_000, 32_768].map(is_full_at), [false, true]);
+        broker.stop(LIMIT).await.unwrap();
+    }
+}

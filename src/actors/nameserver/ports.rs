@@ -76,3 +76,23 @@ impl Listener for Both {
         Box::pin(select(self.1.accept(), self.0.accept()).map(|either| either.factor_first().0))
     }
 }
+
+#[cfg(target_os = "linux")]
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::env::real;
+
+    #[tokio::test]
+    async fn the_main_port_accepts_at_its_further_addresses_too() {
+        let env = real::env();
+        let [own, further] = [1, 2].map(|host: u8| IpAddr::from([127, 0, 0, host]));
+        let mut ports = Ports::bind(&env, SocketAddr::new(own, 0), &BTreeSet::from([further]), 0).await.unwrap();
+        let port = ports.inside.local_addr().unwrap().port();
+        for address in [own, further].map(|ip| SocketAddr::new(ip, port)) {
+            let _client = env.net.connect(&address.to_string()).await.unwrap();
+            let (accepted, _) = ports.inside.accept().await.unwrap();
+            assert_eq!(accepted.local_addr().unwrap(), address);
+        }
+    }
+}

@@ -86,3 +86,36 @@ async fn tick(shedder: Weak<Shedder>, controller: Option<ControllerHandle>) {
         shedder.scan(controller.as_ref()).await;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use super::*;
+    use crate::env::real;
+    use crate::net::{NoRequests, connect};
+    use crate::proto::remoting::Serialization;
+
+    const ROUTE: &str = r#"{"code":105,"extFields":{"topic":"T"}}"#;
+    const MASTER: &str = r#"{"code":103,"extFields":{"brokerId":"0","failover":"true"}}"#;
+
+    #[tokio::test]
+    async fn a_closed_connection_is_forgotten() {
+        let env = real::env();
+        let listener = env.net.listen(SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let shedder = Shedder::start(&env, None, true).unwrap();
+        let open = async |header: &str| {
+            let handle = connect(&env, &address, Arc::new(NoRequests), Duration::from_secs(60)).await.unwrap();
+            shedder.connected(&handle);
+            shedder.on_request(handle.id(), true, &Head::parse(Serialization::Json, header.as_bytes()).unwrap());
+            handle
+        };
+        let master = open(MASTER).await;
+        let client = open(ROUTE).await;
+        shedder.disconnected(client.id());
+        assert_eq!(Vec::from_iter(shedder.connections.lock().keys().copied()), [master.id()]);
+        // An idle client beside a master would be due by then.
+        assert!(shedder.rules.lock().on_tick(env.clock.monotonic_ms().plus(60_000)).is_empty());
+    }
+}

@@ -54,6 +54,16 @@ async fn a_new_group_pulls_although_it_cannot_be_saved() {
     eventually(async || holds(broker.directory(), "subscriptionGroup.json", "\"cg\"")).await;
 }
 
+#[tokio::test]
+async fn a_first_send_is_not_acknowledged_if_its_topic_cannot_be_saved() {
+    let (faults, broker, client) = start().await;
+    faults.quota_used_up.store(true, Ordering::Relaxed);
+    assert_ne!(client.ask(send_command("Orders", "a", &[])).await.code, response::SUCCESS);
+    faults.quota_used_up.store(false, Ordering::Relaxed);
+    client.send("Orders", "b", &[]).await;
+    assert!(holds(broker.directory(), "topics.json", "Orders"));
+}
+
 /// The next send finds the topic, and is acknowledged without a save.
 #[tokio::test]
 async fn a_topic_is_saved_though_the_send_that_made_it_is_refused() {

@@ -6,6 +6,7 @@ mod explaining;
 mod faults;
 mod groups;
 mod growing;
+mod kept_settings;
 mod large_tables;
 mod operating;
 mod retiring;

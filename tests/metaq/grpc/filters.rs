@@ -46,6 +46,8 @@ async fn a_receive_leaves_to_another_member_what_only_that_one_wants() {
         scene.call(&changing(&got[0], 1)).await;
         let patient = ReceiveMessageRequest { long_polling_timeout: Some(Time::of_ms(300)), ..narrow.clone() };
         assert_eq!(scene.receive(&patient).await, [], "nor does it get the redelivery");
+        scene.send(tagged("paid")).await;
+        assert_eq!(bodies(&scene.receive(&narrow).await), ["paid"], "not even beside a message of its own");
         let (_, got) = other.receive(&wide, LIMIT).await.unwrap();
         assert_eq!((bodies(&got), scene.code(&acking(&got)).await), (vec!["refunded"], code::OK));
 
@@ -61,6 +63,24 @@ async fn a_receive_leaves_to_another_member_what_only_that_one_wants() {
         (Topics::Local, filter(SQL, "TAGS = 'refunded'")),
     ];
     join_all(cases.map(run)).await;
+}
+
+#[tokio::test]
+async fn a_receive_behind_another_members_message_waits_until_that_is_taken() {
+    let scene = Scene::start(Topics::Local, "").await;
+    let other = Channel::connect(&scene.cluster.env, &scene.address, "c2").await.unwrap();
+    let _first = join(&scene, &scene.grpc, "c1", filter(TAG, "paid")).await;
+    let _second = join(&scene, &other, "c2", filter(TAG, "refunded")).await;
+    let [paid, refunded] = ["paid", "refunded"]
+        .map(|tag| ReceiveMessageRequest { filter_expression: filter(TAG, tag), ..scene.waiting() });
+    scene.call(&SendMessageRequest { messages: ["refunded", "paid"].map(tagged).into() }).await;
+    let backend = scene.cluster.broker(0).backend();
+    let waits = async { assert_eq!(bodies(&scene.receive(&paid).await), ["paid"]) };
+    let takes = async {
+        eventually(async || backend.long_polls.waiting() == 1).await;
+        assert_eq!(bodies(&other.receive(&refunded, LIMIT).await.unwrap().1), ["refunded"]);
+    };
+    futures::join!(waits, takes);
 }
 
 /// An SDK sends its settings only every five minutes.

@@ -7,7 +7,7 @@ use metaq::proto::remoting::Response;
 use tempfile::TempDir;
 
 use super::*;
-use crate::support::ScriptedServer;
+use crate::support::{ScriptedServer, route};
 
 /// A broker with the topic `Orders`, and a connection to its port.
 async fn broker_of(nameserver: &str) -> (Broker, Channel) {
@@ -41,6 +41,22 @@ async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
         assert_eq!(bodies(&grpc.receive(&receiving(TOPIC, "broker-a"), LIMIT).await.unwrap().1), ["a"]);
         assert_ne!(code_of(&grpc, &routing("Missing")).await, code::OK);
     }
+}
+
+#[tokio::test]
+async fn a_nameserver_that_is_cut_off_brings_back_no_topic_that_most_others_lack() {
+    let first = ScriptedServer::start(knows_nothing).await;
+    let second = ScriptedServer::start(knows_nothing).await;
+    let former_master = ScriptedServer::start(knows_nothing).await;
+    let stale = to_vec(&route([("broker-b", 0, former_master.address.as_str())].into_iter()));
+    let cut_off = ScriptedServer::start(move |asked| match asked.ext("topic") {
+        Some("Deleted") => Some(Response::success().with("mayBeStale", "true").with_body(stale.clone())),
+        _ => knows_nothing(asked),
+    })
+    .await;
+    let (_broker, grpc) = broker_of(&[cut_off.address, first.address, second.address].join(";")).await;
+    // The stale route is served for a while if the others respond late.
+    eventually(async || code_of(&grpc, &routing("Deleted")).await == code::TOPIC_NOT_FOUND).await;
 }
 
 #[tokio::test]

@@ -68,3 +68,12 @@ fn settings_change_by_request() {
     assert_eq!(answer.code, response::SYSTEM_ERROR);
     assert!(world.server.settings().order_message_enable, "a refused change changes nothing");
 }
+
+#[test]
+fn the_main_port_may_move_anywhere_but_to_the_outside_port() {
+    let mut world = world_with(|settings| settings.outside_port = 9877);
+    let answer = world.send(1, request::UPDATE_NAMESRV_CONFIG, &[], b"listenPort=9877");
+    assert_eq!((answer.code, world.effects.len()), (response::SYSTEM_ERROR, 0));
+    let answer = world.send(1, request::UPDATE_NAMESRV_CONFIG, &[], b"listenPort=9878");
+    assert_eq!(answer.code, response::SUCCESS, "{:?}", answer.remark);
+}

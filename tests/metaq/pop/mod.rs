@@ -4,6 +4,8 @@ mod delivery;
 mod java_push;
 mod lite;
 mod passed_on;
+#[cfg(feature = "sim")]
+mod refused_appends;
 mod state;
 
 use std::time::Duration;

@@ -66,6 +66,8 @@ async fn a_wildcard_for_groups_opens_no_retry_of_a_topic_that_the_user_may_not_r
         ("news", &["Allow Sub Topic:News", "Allow Sub Group:*"][..], false),
         ("prefix", &["Allow Sub Group:pay*", "Allow Sub Group:own"], false),
         ("denied", &["Allow Sub *", "Deny Sub Topic:Pay"], false),
+        ("topics", &["Allow Sub Topic:*", "Allow Sub Group:own"], false),
+        ("elsewhere", &["Allow Sub Topic:*", "Allow Sub Group:*", "Deny Sub Group:other", "Deny Pub Topic:Pay"], true),
         ("member", &["Allow Sub Group:payroll", "Allow Sub Group:*"], true),
         ("all", &["Allow Sub Topic:*", "Allow Sub Group:*"], true),
     ] {
