@@ -484,4 +484,19 @@ mod tests {
         assert_eq!(promoted.left_behind_by(&started_twice), None);
         assert_eq!(old.left_behind_by(&log(&[(1_000, 0), (2_000, 400)], 500)), None, "a loss is nobody's decision");
     }
+
+    #[test]
+    fn a_promotion_is_found_only_where_its_epoch_begins() {
+        let own = epochs(&[(1_000, 0), (2_001, 400), (3_000, 900)]);
+        assert_eq!([0, 400, 500, 900].map(|at| own.has_promotion_at(PhysicalOffset(at))), [false, true, false, false]);
+    }
+
+    #[test]
+    fn an_epoch_without_records_counts_only_at_a_master() {
+        for (master, last) in [(true, 2_001), (false, 1_000)] {
+            let epochs = Some(epochs(&[(1_000, 0), (2_001, 400)]).encode());
+            let info = HaRuntimeInfo { epochs, master, master_commit_log_max_offset: 400, ..HaRuntimeInfo::default() };
+            assert_eq!(Lineage::of(&info).last_epoch(), Some(last));
+        }
+    }
 }

@@ -219,13 +219,16 @@ impl Store {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::proto::PhysicalOffset;
+    use crate::store::tests::slave::Record::Plain;
+    use crate::store::tests::slave::Slave;
 
     #[test]
     fn the_end_of_the_latest_message_counts_even_if_it_is_lower() {
         let mut ends = OldEnds::default();
-        let noted = [(0, 50), (7, 700), (7, 700), (9, 300), (2, 900)];
+        let noted = [(0, 50), (7, 700), (7, 700), (9, 300), (2, 900), (8, 800)];
         let changes = noted.map(|(next, position)| ends.note("T", 0, OldEnd { next, position }));
-        assert_eq!(changes, [false, true, false, false, true]);
+        assert_eq!(changes, [false, true, false, false, true, false]);
         assert_eq!(ends.get("T", 0), Some(OldEnd { next: 2, position: 900 }));
         assert!(ends.forget("T", 0));
         assert_eq!(ends, OldEnds::default());
@@ -239,5 +242,65 @@ mod tests {
         }
         assert_eq!(ends.surplus(3), []);
         assert_eq!(ends.surplus(1), [("B".into(), 0), ("B".into(), 1)]);
+    }
+
+    #[test]
+    fn the_other_queues_of_a_topic_keep_their_ends_when_one_is_forgotten() {
+        let mut ends = OldEnds::default();
+        let end = OldEnd { next: 1, position: 100 };
+        ends.note("T", 0, end);
+        ends.note("T", 1, end);
+        ends.forget("T", 0);
+        assert_eq!([ends.get("T", 0), ends.get("T", 1)], [None, Some(end)]);
+    }
+
+    #[tokio::test]
+    async fn the_saved_ends_are_bounded_but_a_queue_in_which_a_group_began_keeps_its_origin() {
+        let slave = Slave::start().await;
+        for id in 0..QUEUES_MAX as u32 + 2 {
+            slave.store.queues.note_end("T", id, OldEnd { next: 5, position: id.into() });
+        }
+        assert_eq!(slave.store.hold_origin("T", 0), 5);
+        slave.store.save_old_ends().await.unwrap();
+        assert_eq!([0, 1, 2].map(|id| slave.store.origin("T", id)), [5, 0, 5]);
+    }
+
+    #[tokio::test]
+    async fn a_master_passes_on_an_end_once_its_log_no_longer_shows_it() {
+        let slave = Slave::start().await;
+        slave.store.queues.note_end("T", 0, OldEnd { next: 5, position: 500 });
+        assert!(slave.store.queues_below(499).next.is_empty());
+        assert_eq!(slave.store.queues_below(500).next["deleted/T"][&0], 5);
+    }
+
+    #[tokio::test]
+    async fn a_master_s_end_replaces_only_one_that_this_log_no_longer_shows() {
+        let mut slave = Slave::start().await;
+        slave.writer.begin_anew(PhysicalOffset(4096)).await.unwrap();
+        for (id, position, next) in [(0, 4096, 9), (1, 4097, 5)] {
+            slave.store.queues.note_end("T", id, OldEnd { next: 5, position });
+            slave.store.adopt_end("T", id, 9);
+            assert_eq!(slave.store.queue("T", id).unwrap().next(), next, "its own is at {position}");
+        }
+    }
+
+    #[tokio::test]
+    async fn an_end_that_the_log_contradicts_is_forgotten_in_replication_and_at_a_start() {
+        let mut slave = Slave::start().await;
+        let end = OldEnd { next: 5, position: 0 };
+        slave.store.queues.note_end("T", 0, end);
+        slave.copy(&[Plain("T", 0)]).await;
+        assert_eq!(slave.store.queues.end_of("T", 0), None);
+        slave.store.queues.note_end("T", 0, end);
+        assert_eq!(slave.restart().await.store.queues.end_of("T", 0), None);
+    }
+
+    #[tokio::test]
+    async fn a_queue_of_which_a_crash_left_only_the_folder_has_its_origin_at_the_old_end() {
+        let mut slave = Slave::start().await;
+        slave.copy(&[Plain("U", 0)]).await;
+        slave.store.queues.note_end("T", 0, OldEnd { next: 5, position: 0 });
+        slave.store.env.disk.create_dir_all(&paths::queue_dir(slave.store.root(), "T", 0)).unwrap();
+        assert_eq!(slave.restart().await.store.origin("T", 0), 5);
     }
 }

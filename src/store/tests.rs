@@ -1,5 +1,10 @@
 //! Rules of an open store that its public interface does not show.
 
+mod queues;
+mod replicated;
+pub(super) mod slave;
+mod syncs;
+
 use tempfile::TempDir;
 
 use super::checkpoint::Checkpoint;

@@ -140,6 +140,20 @@ async fn the_log_is_looked_through() {
     assert!(running.store.scrub(at, 1).unwrap() < end, "from the beginning again");
 }
 
+/// A master does that where a slave asks for its log.
+#[tokio::test]
+async fn a_look_at_a_position_finds_damage_but_none_at_the_end_of_the_log() {
+    let world = World::new(FlushMode::Async);
+    let places = closed(&world).await;
+    rot(&world, places[2] + 100);
+    let running = world.open().await;
+    running.store.on_damage(|| {});
+    for at in [places[1], places[2], running.store.end().0] {
+        running.store.look_at(PhysicalOffset(at));
+    }
+    assert_eq!(running.store.damaged(), [PhysicalOffset(places[2])]);
+}
+
 /// After a kill the log is read anew. Something synced stands behind the damage, so the log does not end there.
 #[tokio::test]
 async fn damage_does_not_end_the_log() {

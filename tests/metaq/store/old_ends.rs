@@ -1,11 +1,17 @@
 //! A topic that is created again continues at the ends of its deleted queues, at a master and at its slaves.
 
+use std::io::ErrorKind::TimedOut;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+
 use metaq::proto::PhysicalOffset;
 use metaq::store::FlushMode;
 
 use super::check::check;
 use super::deleted::{after_deletion, send};
+use super::folder::Folder;
 use super::support::{FIRST_SEGMENT, Running, START, World, overwrite};
+use crate::mem_disk::{MemDisk, Op, now};
 
 /// Copies the master's log, from the slave's end up to `end`.
 async fn copy(master: &World, slave: &mut Running, end: PhysicalOffset) {
@@ -127,6 +133,57 @@ async fn a_slave_knows_of_a_deletion_from_the_log_and_hides_what_a_crash_brings_
     assert_eq!(slave.firsts("T", 0), [30, 31, 32]);
     drop(slave);
     assert_eq!(here.open().await.firsts("T", 0), [30, 31, 32]);
+}
+
+#[tokio::test]
+async fn a_deletion_fails_if_it_cannot_read_which_messages_to_hide() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    send(&mut running, "T", 0, 0..3).await;
+    let deleted_at = running.offsets("T", 0)[2].0;
+    running.close().await;
+    let running = world.open().await;
+    let faults = &world.disk.faults;
+    faults.failing_call.store(faults.calls.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+    running.store.delete_topic_below("T", deleted_at).await.unwrap_err();
+    running.store.delete_topic_below("T", deleted_at).await.unwrap();
+    assert_eq!(running.firsts("T", 0), [2]);
+}
+
+#[test]
+fn a_start_hides_deleted_messages_or_fails() {
+    let folder = Folder::new().log(0..6).closed();
+    now(folder.open().store.delete_topic_below("T", PhysicalOffset(folder.at(3)))).unwrap();
+    folder.opens_with(3..6, "xxxo oo..").whichever_call_fails();
+}
+
+#[tokio::test]
+async fn a_truncation_below_an_end_empties_its_queue_and_no_other_or_fails() {
+    let is_of_queue = |path: &Path| path.parent().is_some_and(|folder| folder.ends_with("T/0"));
+    for can_remove in [true, false] {
+        let disk = MemDisk::new();
+        let world = World::on(disk.door(), tempfile::tempdir().unwrap(), FlushMode::Async);
+        let mut running = world.open().await;
+        running.writer.set_confirm_limit(Some(PhysicalOffset(0)));
+        send(&mut running, "other", 0, 20..21).await;
+        send(&mut running, "T", 0, 0..2).await;
+        let common = running.store.end();
+        send(&mut running, "T", 0, 2..3).await;
+        let deleted_at = running.store.end();
+        send(&mut running, "T", 0, 30..31).await;
+        running.store.delete_topic_below("T", deleted_at).await.unwrap();
+        running.maintain(START).await;
+
+        disk.refuse(move |op| {
+            matches!(op, Op::Remove { path } if !can_remove && is_of_queue(path)).then_some(TimedOut)
+        });
+        assert_eq!(running.writer.truncate(common).await.is_ok(), can_remove);
+        if can_remove {
+            running.writer.set_confirm_limit(None);
+            assert_eq!([running.range("T", 0), running.range("other", 0)], [(0, 0), (0, 1)]);
+            assert!(!disk.files().iter().any(|path| is_of_queue(path)));
+        }
+    }
 }
 
 /// A former master has deleted the topic and created it again, and its successor lacks the old topic's last message.

@@ -5,6 +5,7 @@ mod faults;
 mod folder;
 mod index;
 mod log;
+mod old_ends;
 mod queue_table;
 mod refusals;
 

@@ -140,6 +140,20 @@ async fn a_power_cut_leaves_a_whole_batch_or_none_of_it() {
 }
 
 #[tokio::test]
+async fn a_torn_batch_is_cut_although_it_has_the_time_of_the_last_fsync() {
+    let world = World::new(FlushMode::Sync);
+    let mut running = world.open().await;
+    running.send("T", 0, &[9]).await.unwrap();
+    running.sync().await.unwrap();
+    running.maintain(START + 2_000).await;
+    let last = append_batch(&mut running).await[3];
+    drop(running);
+    overwrite(&world, FIRST_SEGMENT, last.physical.0, &vec![0; (last.end.0 - last.physical.0) as usize]);
+
+    assert_eq!(world.open().await.firsts("T", 0), [9, 0]);
+}
+
+#[tokio::test]
 async fn confirmed_records_stay_when_the_rest_of_their_batch_is_destroyed() {
     let world = World::new(FlushMode::Sync);
     let mut running = world.open().await;

@@ -301,6 +301,8 @@ pub struct Faults {
     pub copies_blocks: AtomicBool,
     /// The file system says that it is a copy-on-write one.
     pub shows_copy_on_write: AtomicBool,
+    /// Whether pages of the log were made ahead of its records.
+    pub made_log_pages: AtomicBool,
     /// No file can be put in another's place, by EDQUOT.
     pub quota_used_up: AtomicBool,
     /// The log's disk holds so many segments, if this is not 0.
@@ -463,6 +465,7 @@ impl File for TestFile {
     }
 
     fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
+        self.faults.made_log_pages.fetch_or(self.is_log, Ordering::Relaxed);
         self.inner.make_pages(at, len)
     }
 

@@ -90,6 +90,16 @@ fn a_walk_trusts_bodies_and_properties_before_the_position_to_verify() {
     }
 }
 
+/// The record keeps its offset, and a reader has it repaired.
+#[test]
+fn a_walk_trusts_a_body_that_breaks_the_seal_before_the_position_to_verify() {
+    let mut bytes = record(0);
+    seal::reserve(&mut bytes, 0);
+    seal::fill(&mut bytes);
+    bytes[IN_BODY] ^= 1;
+    assert_eq!(walk(&log(&[&bytes]), 1), bytes.len() as u64);
+}
+
 #[test]
 fn the_search_behind_corruption_takes_only_a_whole_record_in_its_place() {
     let len = record(0).len() as u64;

@@ -18,6 +18,7 @@ pub enum Call {
     Remove,
     SyncDir,
     Lock,
+    ForgetCached,
     Write,
     SetLen,
     Fsync,
@@ -130,6 +131,10 @@ impl File for WatchedFile {
 
     fn read_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
         self.inner.read_at(at, into)
+    }
+
+    fn forget_cached(&self, _: u64, _: u64) -> io::Result<()> {
+        self.watch.on(Call::ForgetCached, &self.path)
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {

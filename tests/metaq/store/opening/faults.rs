@@ -3,16 +3,16 @@
 use std::io::ErrorKind::{PermissionDenied, StorageFull, TimedOut, Unsupported, WouldBlock};
 
 use metaq::env::{Disk, Millis};
-use metaq::store::OpenError;
+use metaq::store::{AppendBatch, OpenError};
 
-use super::disk::Call::{self, Fsync, List, Lock, MakeDir, Open, Remove, SetLen, SyncDir, Write};
+use super::disk::Call::{self, ForgetCached, Fsync, List, Lock, MakeDir, Open, Remove, SetLen, SyncDir, Write};
 use super::folder::{Folder, SEGMENT, queue_file, segment, send};
-use super::support::START;
+use super::support::{START, message};
 use crate::mem_disk::now;
 
 /// Each row is a call, its path, and which of such calls fails. The start has to end with that error.
 #[track_caller]
-fn assert_refused(folder: &Folder, rows: &[(Call, &str, usize)]) {
+pub(super) fn assert_refused(folder: &Folder, rows: &[(Call, &str, usize)]) {
     for &(call, path, nth) in rows {
         let folder = folder.copy();
         folder.fail(call, path, nth, TimedOut);
@@ -52,6 +52,7 @@ fn a_store_records_its_format_durably_or_as_soon_as_its_disk_has_room() {
     drop(folder.open());
     folder.cut_power();
     assert!(folder.exists("format-11"));
+    assert!(folder.open().report.had_format, "a later start is no upgrade");
 
     folder.put("format-12", b"");
     let before = folder.files("");
@@ -78,6 +79,7 @@ fn a_store_whose_repair_fails_is_refused() {
     let mut crashed = changed(&closed, Folder::mark_crashed);
     crashed.remove_table();
     assert_refused(&crashed, &[(SetLen, &segment(1), 1), (Write, &segment(0), 1), (Fsync, &segment(0), 1)]);
+    assert_refused(&crashed, &[(ForgetCached, &queue_file("T/0", 0), 1)]);
 
     let mut index_off = crashed;
     index_off.options.index_enabled = false;
@@ -99,6 +101,19 @@ fn a_store_whose_repair_fails_is_refused() {
 }
 
 #[test]
+fn a_store_is_refused_if_a_record_of_a_batch_cannot_get_its_entry() {
+    let folder = Folder::new();
+    let mut running = folder.open();
+    let mut batch = AppendBatch::default();
+    (0..2).for_each(|body| running.add(&mut batch, &message("T", 0, &[body], "")));
+    let group = batch.items[0].group;
+    batch.items[1].group = group;
+    batch.link(group);
+    now(running.append(&mut batch));
+    assert_refused(&folder, &[(List, "consumequeue/T/0", 1)]);
+}
+
+#[test]
 fn a_store_is_refused_if_a_folder_that_may_hold_unserved_data_cannot_be_listed() {
     let places = ["dledger-n0", "config/rdb", "consumequeue_rocksdb", "kvStore", "rocksdbstore", "batchconsumequeue"];
     let mut folder = Folder::closed_with(1);
@@ -112,11 +127,14 @@ fn a_store_is_refused_if_a_folder_that_may_hold_unserved_data_cannot_be_listed()
 fn a_store_opens_although_a_full_disk_refuses_its_derived_files() {
     let closed = Folder::closed_with(10);
     let last_entries = &queue_file("T/0", 1);
+    let mut crashed = changed(&closed, Folder::mark_crashed);
+    crashed.remove_table();
     for (folder, call, path) in [
         (closed.copy(), Write, "checkpoint"),
         (changed(&closed, put_checkpoint_ahead_of_log), Write, "checkpoint"),
         (changed(&closed, |folder| folder.put_tombstone("U", 5 * SEGMENT)), Write, "deletedTopics.tmp"),
         (changed(&closed, |folder| folder.remove(last_entries)), Fsync, last_entries),
+        (crashed, ForgetCached, last_entries),
     ] {
         folder.fail(call, path, 1, StorageFull);
         assert_eq!(folder.open().firsts("T", 0), Vec::from_iter(0..10), "{path}");

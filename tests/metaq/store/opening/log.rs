@@ -1,10 +1,12 @@
 //! The commit log and the checkpoint after a start.
 
+use std::io::ErrorKind::TimedOut;
+
 use metaq::env::Millis;
 use metaq::store::Repair;
 
-use super::disk::Call::{Fsync, SyncDir, Write};
-use super::folder::{Folder, RECORD, SEGMENT, segment, send};
+use super::disk::Call::{ForgetCached, Fsync, SyncDir, Write};
+use super::folder::{Folder, RECORD, SEGMENT, queue_file, segment, send};
 use super::support::START;
 use crate::mem_disk::now;
 
@@ -40,6 +42,30 @@ fn the_unsynced_log_of_a_killed_process_is_written_again_and_synced() {
     }
     folder.cut_power();
     assert_eq!(folder.open().firsts("T", 0), Vec::from_iter(0..20));
+}
+
+/// On ext4, even a new write to the pages of a failed fsync may never be stored.
+#[test]
+fn all_entries_that_are_replayed_after_a_kill_go_to_new_pages() {
+    let folder = Folder::new();
+    let mut running = folder.open();
+    // More entries than recovery writes at once.
+    (0..2).for_each(|_| send(&mut running, "T", 0, 0..132));
+    drop(running);
+    folder.open();
+    for path in [0, 32].map(|number| queue_file("T/0", number)) {
+        assert!(folder.has_seen(&[(ForgetCached, &path), (Write, &path)]), "{path}");
+    }
+}
+
+#[test]
+fn a_stop_whose_last_fsync_of_the_log_fails_counts_as_a_crash() {
+    let folder = Folder::new();
+    let mut running = folder.open();
+    send(&mut running, "T", 0, 0..1);
+    folder.fail(Fsync, &segment(0), 1, TimedOut);
+    now(running.writer.close()).unwrap_err();
+    assert!(folder.exists("abort"));
 }
 
 #[test]
