@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use metaq::files::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
+use metaq::store::config_journal::{Change, ConfigJournal, ContentId};
 
 use crate::mem_disk::{MemDisk, Op, now};
 
@@ -166,4 +167,55 @@ fn too_long_a_content_is_refused_before_anything_is_touched() {
     let refused = now(file.save(&[b'{'; LEN_MAX as usize + 1]));
     assert!(matches!(refused, Err(ConfigSaveError::TooLarge { len: 1001, limit: LEN_MAX, .. })));
     assert_eq!(disk.ops(), before);
+}
+
+/// The journal of the file with this content, and its changes.
+fn open_journal(disk: &MemDisk, content: &[u8]) -> (ConfigJournal, Vec<Change>) {
+    ConfigJournal::open(disk.door(), &path(), Some(ContentId::of(content)), LEN_MAX).unwrap()
+}
+
+fn add_change(journal: &mut ConfigJournal) -> io::Result<()> {
+    now(journal.add(ContentId::of(b"{1}"), vec![("T".to_owned(), None)]))
+}
+
+/// A disk whose file is `{1}`, with one change in its journal.
+fn with_change() -> (MemDisk, ConfigJournal) {
+    let disk = MemDisk::new();
+    now(open(&disk).unwrap().0.save(b"{1}")).unwrap();
+    let (mut journal, _) = open_journal(&disk, b"{1}");
+    add_change(&mut journal).unwrap();
+    (disk, journal)
+}
+
+#[test]
+fn changes_that_a_start_has_passed_over_do_not_return_with_their_content() {
+    let (disk, _) = with_change();
+    assert_eq!([b"{1}", b"{2}", b"{1}"].map(|content| open_journal(&disk, content).1.len()), [1, 0, 0]);
+}
+
+#[test]
+fn no_power_cut_brings_back_a_journal_that_has_ended_with_the_same_content() {
+    let refusals: [fn(&Op) -> bool; 3] =
+        [|_| false, |op| matches!(op, Op::SetLen { .. }), |op| matches!(op, Op::Sync { .. })];
+    let have_ended = refusals.map(|is_refused| {
+        let (disk, mut journal) = with_change();
+        disk.refuse(move |op| is_refused(op).then_some(io::ErrorKind::Other));
+        let has_ended = now(journal.end(ContentId::of(b"{1}"))).is_ok();
+        let is_empty = |found: &MemDisk| open_journal(found, b"{1}").1.is_empty();
+        assert!(!has_ended || disk.power_cuts(disk.ops().len()).iter().all(is_empty));
+        has_ended
+    });
+    assert_eq!(have_ended, [true, false, false]);
+}
+
+/// The last process's fsync of them may have failed, and a later one does not repeat it.
+#[test]
+fn no_change_is_added_until_the_earlier_ones_are_written_again() {
+    let (disk, _) = with_change();
+    let (mut journal, _) = open_journal(&disk, b"{1}");
+    disk.refuse(|op| matches!(op, Op::Write { at: 0, .. }).then_some(io::ErrorKind::Other));
+    assert!(add_change(&mut journal).is_err());
+    disk.refuse_nothing();
+    add_change(&mut journal).unwrap();
+    assert_eq!(open_journal(&disk, b"{1}").1.len(), 2);
 }

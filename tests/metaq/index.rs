@@ -259,6 +259,14 @@ fn keys_of_a_record_split_between_files_are_not_doubled() {
 }
 
 #[test]
+fn a_record_that_was_indexed_in_part_gets_its_other_keys() {
+    let (index, _) = load(&MemDisk::new(), None);
+    put(&index, "a", 100, T0);
+    put(&index, "a b", 100, T0);
+    assert_eq!([find(&index, "a"), find(&index, "b")], [[100], [100]]);
+}
+
+#[test]
 fn what_recovery_cut_off_is_forgotten() {
     let (disk, index) = filled(150);
     now(index.close()).unwrap();

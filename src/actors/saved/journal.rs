@@ -333,6 +333,28 @@ mod tests {
         assert!(names.contains_key("A") && names.contains_key("B"));
     }
 
+    #[test]
+    fn a_change_that_the_journal_cannot_take_is_saved_in_the_file() {
+        let root = TempDir::new().unwrap();
+        let (mut file, table) = open(&root);
+        save(&mut file, &table);
+        real::env().disk.create_dir_all(&root.path().join("config/topics.json.changes")).unwrap();
+        make(&table, "Orders", 4);
+        save(&mut file, &table);
+        assert!(String::from_utf8(text(&root, "topics.json").unwrap()).unwrap().contains("Orders"));
+    }
+
+    #[test]
+    fn a_whole_change_that_cannot_be_decoded_fails_the_start() {
+        let root = TempDir::new().unwrap();
+        let (mut file, table) = open(&root);
+        save(&mut file, &table);
+        let content = file.content().unwrap();
+        let changes = vec![("Orders".to_owned(), Some(b"{".to_vec()))];
+        block_on(file.journal.as_mut().unwrap().file.add(content, changes)).unwrap();
+        assert!(Saved::open_journaled::<TopicTable>(&real::env(), root.path()).is_err());
+    }
+
     /// A crash may leave any prefix of the journal's last block.
     #[test]
     fn a_torn_change_ends_what_counts() {

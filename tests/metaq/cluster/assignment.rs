@@ -1,10 +1,13 @@
 //! Assignment of queues by the broker, and the modes that it follows.
 
+use std::sync::atomic::Ordering;
+
 use metaq::proto::body::{TopicConfig, TopicConfigList, from_slice, to_vec};
 use metaq::proto::remoting::{Command, Language, own_request, request, response};
 use serde_json::{Value, json};
 
 use super::slaves::{SLAVE, wait_master_registered};
+use crate::store::support::failing_world;
 use crate::support::{Broker, Client, Cluster, create_group, delete_topic, eventually, update_settings};
 
 async fn create(client: &Client, topic: &str, group: &str) {
@@ -113,6 +116,19 @@ async fn modes_are_saved_and_go_with_their_topic_or_group() {
     let apaches = include_bytes!("../../vectors/store/config-samples/messageRequestMode.json");
     let broker = broker.restarted_after(async |_, _| std::fs::write(&file, apaches).unwrap()).await;
     assert_eq!(modes(&broker.client().await).await, ["TopicTest/g1=PULL"]);
+}
+
+#[tokio::test]
+async fn a_mode_that_cannot_be_saved_is_not_acknowledged() {
+    let (env, faults) = failing_world();
+    let broker = Broker::start_in(env, "").await;
+    let client = broker.client().await;
+    create(&client, "A", "a").await;
+    faults.quota_used_up.store(true, Ordering::Relaxed);
+    assert_ne!(client.ask(set_mode("A", "a", "POP")).await.code, response::SUCCESS);
+    faults.quota_used_up.store(false, Ordering::Relaxed);
+    client.get(set_mode("A", "a", "POP")).await;
+    assert_eq!(modes(&broker.restarted().await.client().await).await, ["A/a=POP"]);
 }
 
 #[tokio::test]

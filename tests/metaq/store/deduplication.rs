@@ -1,6 +1,11 @@
 //! De-duplication against a model that remembers everything, over restarts.
 
+use std::sync::atomic::Ordering;
+
 use metaq::env::Millis;
+use metaq::proto::message::NewRecord;
+use metaq::proto::message::op::OP_FLAG_ROLLBACK;
+use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
 use metaq::store::deduplication::Repeated;
 use metaq::store::{AppendBatch, Deduplication, FlushMode, Stored, UniqueSend, deduplication};
 
@@ -84,14 +89,14 @@ async fn sends_get_what_the_model_says() {
         let mut model = Model::default();
         let mut running = open(&world).await;
         for step in 0..60 {
-            let now = Millis(world.clock.0.load(std::sync::atomic::Ordering::SeqCst));
+            let now = Millis(world.clock.0.load(Ordering::SeqCst));
             match dice.roll(12) {
                 0 => {
                     // The process dies: nothing is closed.
                     drop(running);
                     running = open(&world).await;
                 }
-                1 | 2 => drop(world.clock.0.fetch_add(dice.roll(6_000) as i64, std::sync::atomic::Ordering::SeqCst)),
+                1 | 2 => drop(world.clock.0.fetch_add(dice.roll(6_000) as i64, Ordering::SeqCst)),
                 what => {
                     let topic = TOPICS[dice.roll(2) as usize];
                     let key = dice.roll(7);
@@ -227,4 +232,70 @@ async fn every_key_of_a_long_queue_is_known_after_a_restart() {
         assert_eq!(send(&mut running, &[attempt]).await[0].queue_offset.0, attempt.key, "the first copy's offset");
     }
     assert_eq!(running.bodies("orders", 0).len(), KEYS);
+}
+
+#[tokio::test]
+async fn a_rollback_in_the_millisecond_of_its_half_message_is_stored_and_frees_the_key() {
+    let world = World::new(FlushMode::Async);
+    let mut running = open(&world).await;
+    send_half(&mut running, "9").await;
+    let mut batch = AppendBatch::default();
+    running.add(&mut batch, &message(TRANS_OP_HALF_TOPIC, 0, b"0,", ""));
+    batch.items[0].unique = Some(UniqueSend::rollback("pg", "orders", "9"));
+    assert_eq!(running.append(&mut batch).await.remove(0).unwrap().repeated, None);
+    assert_eq!(send_half(&mut running, "9").await.repeated, None);
+}
+
+/// The offset 0 of `orders`, as that of the half message `undone`.
+const ORDINARY: [Attempt; 1] = [Attempt { topic: "orders", key: 1, queue_id: 0 }];
+
+/// A closed store with an ordinary send and two back-checked transactions: `undone` is rolled back, `done` committed.
+async fn with_transactions() -> World {
+    let world = World::new(FlushMode::Async);
+    let mut running = open(&world).await;
+    let half =
+        |key: &str| format!("UNIQ_KEY\u{1}{key}\u{2}PGROUP\u{1}pg\u{2}REAL_TOPIC\u{1}orders\u{2}REAL_QID\u{1}0\u{2}");
+    let copy = |key: &str, offset: u64| format!("{}TRAN_PREPARED_QUEUE_OFFSET\u{1}{offset}\u{2}", half(key));
+    for properties in [half("undone"), half("done"), copy("undone", 0), copy("done", 1)] {
+        running.send_with(&message(TRANS_HALF_TOPIC, 0, b"half", &properties)).await.unwrap();
+    }
+    // It names only the copy.
+    let rollback = NewRecord { flag: OP_FLAG_ROLLBACK, ..message(TRANS_OP_HALF_TOPIC, 0, b"2,", "") };
+    running.send_with(&rollback).await.unwrap();
+    send(&mut running, &ORDINARY).await;
+    running.send("orders", 0, b"without a key").await.unwrap();
+    // The committed message has the offset 2 too.
+    running.send_with(&message("orders", 0, b"half", &copy("done", 1))).await.unwrap();
+    running.close().await;
+    world
+}
+
+#[tokio::test]
+async fn after_a_restart_only_the_key_of_a_transaction_that_was_rolled_back_is_free() {
+    let world = with_transactions().await;
+    let mut running = open(&world).await;
+    assert!(send(&mut running, &ORDINARY).await[0].repeated.is_some());
+    assert!(send_half(&mut running, "done").await.repeated.is_some());
+    assert_eq!(send_half(&mut running, "undone").await.repeated, None);
+}
+
+#[tokio::test]
+async fn a_failed_read_fails_the_rebuild_of_the_keys_rather_than_change_them() {
+    let world = with_transactions().await;
+    let faults = &world.disk.faults;
+    let windows = deduplication::Windows { of: window_of, longest_ms: WINDOW_MS };
+    for read in 1.. {
+        let running = world.open().await;
+        running.store.set_memory_window(0);
+        let failing = faults.calls.load(Ordering::Relaxed) + read;
+        faults.failing_call.store(failing, Ordering::Relaxed);
+        let rebuilt = deduplication::rebuild(&running.store, &windows, KEYS_MAX, Millis(START));
+        faults.failing_call.store(0, Ordering::Relaxed);
+        if faults.calls.load(Ordering::Relaxed) < failing {
+            assert!(read > 1 && rebuilt.unwrap().len() == 2);
+            break;
+        }
+        assert!(rebuilt.ok().is_none_or(|table| table.len() == 2), "read {read}");
+        running.close().await;
+    }
 }

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use metaq::env::{Millis, OpenMode};
 use metaq::store::checkpoint::Checkpoint;
+use metaq::store::index::KeyQuery;
 use metaq::store::{Dispatched, FlushMode};
 
 use super::support::{Running, SEGMENT, START, World, message};
@@ -32,6 +33,28 @@ async fn and_2_queries_give_what_was_asked_for() {
     assert!(running.query("AaTopic", "BB").is_empty());
     assert_eq!(running.query("AaTopic", "Aa"), [b"a"]);
     assert_eq!(running.query("T", "k"), [b"k1", b"k2"]);
+}
+
+#[tokio::test]
+async fn a_query_says_when_it_has_reached_its_limit_or_could_not_read_a_record() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    for body in [b"1", b"2", b"3"] {
+        send(&mut running, "T", "k", body).await;
+    }
+    drain(&mut running);
+    let answer = |max| {
+        let query = KeyQuery { topic: "T", key: "k", max, begin: Millis(0), end: Millis(i64::MAX) };
+        let answer = running.store.query_by_key(&query, &mut Vec::new()).unwrap();
+        (answer.records, answer.is_cut)
+    };
+    assert_eq!([answer(64), answer(2)], [(3, false), (2, true)]);
+
+    // Reads go to the file now, and the next one fails.
+    running.store.set_memory_window(0);
+    let faults = &world.disk.faults;
+    faults.failing_call.store(faults.calls.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+    assert_eq!(answer(64), (2, true));
 }
 
 #[tokio::test]

@@ -279,6 +279,17 @@ async fn a_store_with_a_catalog_needs_its_bucket_until_it_forgets_it() {
 }
 
 #[tokio::test]
+async fn no_segment_waits_for_a_bucket_that_is_given_up() {
+    let mut site = Site::with_folder();
+    site.bucket = vec!["tieredStoreUrl=forget".to_owned()];
+    let server = site.start(&[]);
+    fill(&server.client().await, "Logs").await;
+    server.stop();
+    let _server = site.start(&EXPIRED);
+    eventually_blocking(|| !site.has_segment(0));
+}
+
+#[tokio::test]
 async fn a_slave_without_the_url_stops_following_and_says_why() {
     let site = Site::with_folder();
     let nameserver = Server::start_nameserver(&[]);
@@ -403,8 +414,12 @@ async fn a_due_message_in_a_failing_bucket_holds_up_no_local_one() {
 
 #[tokio::test]
 async fn a_corrupt_catalog_moves_no_offset_and_is_rebuilt_from_the_objects() {
-    let site = Site::with_folder();
-    site.aged(site.filled(&[]).await, &[]).stop();
+    let mut site = Site::with_folder();
+    // Without a catalog and a history of changes, the log's very first record is a message.
+    let bucket = std::mem::take(&mut site.bucket);
+    site.filled(&["changesReservedTime=0"]).await.stop();
+    site.bucket = bucket;
+    site.aged(site.start(&[]), &[]).stop();
     let server = site.start(&[]);
     server.done("tier flush");
     fill(&server.client().await, "Logs").await;

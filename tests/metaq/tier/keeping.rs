@@ -8,11 +8,12 @@ use metaq::env::Space;
 use metaq::proto::remoting::{Command, own_request, request};
 
 use super::faults::{client_of, with_server};
-use super::{EXPIRED, FILES, Site, assert_filled, fill, read_all};
+use super::{EXPIRED, FILES, Site, assert_filled, fill, orders, read_all};
 use crate::store::support::{copy_tree, failing_world};
 use crate::support::trio::Trio;
 use crate::support::{
-    HANG_LIMIT, Process, Server, bodies, create_topic, eventually, eventually_blocking, metaq, serve, text,
+    Cluster, HANG_LIMIT, Process, Server, bodies, commit_offset, create_group, create_topic, eventually,
+    eventually_blocking, metaq, serve, text, update_settings,
 };
 
 fn flush(server: &Server) {
@@ -102,6 +103,52 @@ async fn a_start_with_a_lower_setting_expires_nothing() {
 }
 
 #[tokio::test]
+async fn a_setting_that_was_lowered_at_a_slave_shortens_nothing_after_its_promotion() {
+    let site = Site::with_folder();
+    let cluster = Cluster::without_brokers().await;
+    let settings = format!("{}\ntieredBackupInterval=100", site.bucket[0]);
+    let master = cluster.start_broker(&settings).await;
+    let slave = cluster.start_broker(&format!("{settings}\nbrokerRole=SLAVE\nbrokerId=1")).await;
+    let (at_master, at_slave) = (master.client().await, slave.client().await);
+    master.wait_in_sync(2).await;
+    at_master.get(create_topic("Orders", 1, "")).await;
+    eventually(async || at_slave.topics().await.topic_config_table.contains_key("Orders")).await;
+    orders::flush(&at_master).await;
+
+    at_slave.get(update_settings("tieredStoreFileReservedTime=1")).await;
+    // A slave that knows a later backup has seen the setting.
+    let later = orders::flush(&at_master).await["newestBackup"].as_i64();
+    orders::wait_status(&at_slave, |status| status["newestBackup"].as_i64() >= later).await;
+    master.stop().await;
+    eventually(async || !slave.backend().node.role.master_is_registered()).await;
+    at_slave.get(Command::request(own_request::PROMOTE_BROKER)).await;
+    let status = orders::wait_status(&at_slave, |status| status["shortenings"][0]["hours"] == 72).await;
+    assert!(status["shortenings"][0]["due"].is_null(), "{status}");
+}
+
+#[tokio::test]
+async fn the_bucket_keeps_what_a_group_has_not_read_unless_that_is_turned_off() {
+    let site = Site::with_folder();
+    let settings = ["tieredStoreFileReservedTime=0"];
+    let server = site.start(&settings);
+    let client = server.client().await;
+    client.send("Orders", "unread", &[]).await;
+    client.get(create_group(r#"{"groupName":"billing"}"#)).await;
+    client.get(commit_offset("billing", 0)).await;
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &settings);
+    let client = server.client().await;
+    let has_lost_any = async |topic: &str| {
+        let min = Command::request(request::GET_MIN_OFFSET).with("topic", topic).with("queueId", "0");
+        client.get(min).await.ext("offset").unwrap() != "0"
+    };
+    eventually(async || has_lost_any("Logs").await).await;
+    assert!(!has_lost_any("Orders").await);
+    client.get(update_settings("keepUnreadMessages=false")).await;
+    eventually(async || has_lost_any("Orders").await).await;
+}
+
+#[tokio::test]
 async fn a_check_writes_lost_objects_again_from_the_local_log() {
     let site = Site::with_folder();
     let server = site.filled(&[]).await;
@@ -161,9 +208,8 @@ async fn a_copy_says_that_it_has_no_backup_and_the_old_owner_notices_a_take_over
 
 const PARTED: &str = "the newest backup is not of this store's log";
 
-/// A site whose stopped store has a backup and the topic `Orders`, and a copy of that store in `copy`.
-async fn site_with_copy() -> Site {
-    let site = Site::with_folder();
+/// Gives a site a stopped store that has a backup and the topic `Orders`, and a copy of that store in `copy`.
+pub(super) async fn with_copy(site: Site) -> Site {
     let server = site.start(&[]);
     server.client().await.get(create_topic("Orders", 1, "")).await;
     flush(&server);
@@ -180,7 +226,7 @@ async fn bodies_of_newest_backup(site: &Site, folder: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn a_started_copy_of_a_store_only_reads_the_bucket_until_it_takes_it_over() {
-    let site = site_with_copy().await;
+    let site = with_copy(Site::with_folder()).await;
     let original = site.start(&[]);
     for body in ["real1", "real2"] {
         original.done(&format!("send Orders {body}"));
@@ -207,7 +253,7 @@ async fn a_started_copy_of_a_store_only_reads_the_bucket_until_it_takes_it_over(
 
 #[tokio::test]
 async fn of_a_store_and_its_copy_that_start_together_only_one_goes_on_with_backups() {
-    let site = site_with_copy().await;
+    let site = with_copy(Site::with_folder()).await;
     let both = [site.start(&[]), Server::spawn(serve::up(&site.path("copy"), &site.flags(&[])))];
     let has_parted = |server: &Server| server.run("cluster health").says(PARTED);
     eventually_blocking(|| {

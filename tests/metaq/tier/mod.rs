@@ -4,6 +4,8 @@ mod accounts;
 mod clocks;
 mod faults;
 mod keeping;
+mod orders;
+mod owning;
 mod reading;
 mod restoring;
 mod s3;
@@ -120,4 +122,12 @@ async fn read_all(client: &Client, topic: &str) -> Vec<Message> {
 fn assert_filled(messages: &[Message]) {
     let numbers: Vec<usize> = messages.iter().map(|message| message.body.parse().unwrap()).collect();
     assert_eq!(numbers, Vec::from_iter(0..COUNT));
+}
+
+/// An object of one block with this content.
+fn sealed(content: &[u8]) -> Vec<u8> {
+    let data = lz4_flex::block::compress(content);
+    let mut block = [&(data.len() as u32).to_be_bytes()[..], &(content.len() as u32).to_be_bytes(), &data].concat();
+    block.extend(crc32fast::hash(&block).to_be_bytes());
+    block
 }

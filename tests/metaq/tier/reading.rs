@@ -153,6 +153,25 @@ async fn a_topic_that_is_created_again_gets_nothing_of_the_deleted_one() {
     assert_eq!(bodies(&client.wait_messages("readers", "Orders", COUNT as i64).await), ["new"]);
 }
 
+/// The catalog of a broker that only reads its bucket goes on listing the deleted topic.
+#[tokio::test]
+async fn a_message_of_a_deleted_topic_is_not_found_by_its_id_once_the_topic_is_created_again() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    let client = server.client().await;
+    let position = read_all(&client, "Orders").await[0].position.to_string();
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &["tieredStoreReadOnly=true"]);
+    let client = server.client().await;
+    let view = || of_queue(request::VIEW_MESSAGE_BY_ID, "Orders").with("offset", &position);
+    client.get(view()).await;
+
+    client.get(delete_topic("Orders")).await;
+    eventually(async || client.ask(create_topic("Orders", 1, "")).await.code == response::SUCCESS).await;
+    client.send("Orders", "new", &[]).await;
+    assert_ne!(client.ask(view()).await.code, response::SUCCESS);
+}
+
 #[tokio::test]
 async fn status_statistics_and_metrics_show_the_bytes_and_the_backup() {
     let site = Site::with_folder();

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use metaq::proto::body::ConsumerData;
 use metaq::proto::remoting::request;
 
-use super::{COUNT, FILES, Site, assert_filled, fill, read_all};
+use super::{COUNT, FILES, Site, assert_filled, fill, read_all, sealed};
 use crate::released::unpack;
 use crate::support::trio::Trio;
 use crate::support::{
@@ -171,10 +171,13 @@ async fn a_read_only_master_that_takes_sends_says_that_it_makes_no_backup() {
     let server = site.filled(&[]).await;
     server.until("tier flush", |ran| ran.code == Some(0));
     server.stop();
+    let before = site.objects("backup");
     let server = site.start(&["tieredStoreReadOnly=true"]);
     eventually_blocking(|| {
         server.run("send Orders x").code == Some(0) && server.run("cluster health").says("without tieredStoreReadOnly")
     });
+    server.stop();
+    assert_eq!(site.objects("backup"), before);
 }
 
 #[tokio::test]
@@ -260,10 +263,7 @@ async fn restored_nodes_lead_a_running_consumer_back_to_what_its_group_had_commi
 fn a_backup_of_a_newer_format_is_refused() {
     let site = Site::around(unpack("6/tier.tar.gz"));
     let content = [&b"metaqTBK"[..], &2u32.to_be_bytes(), &[0; 8]].concat();
-    let data = lz4_flex::block::compress(&content);
-    let mut block = [&(data.len() as u32).to_be_bytes()[..], &(content.len() as u32).to_be_bytes(), &data].concat();
-    block.extend(crc32fast::hash(&block).to_be_bytes());
-    fs::write(site.objects("backup").pop().unwrap(), block).unwrap();
+    fs::write(site.objects("backup").pop().unwrap(), sealed(&content)).unwrap();
     let refused = site.restore(&site.path("copy"), &[]);
     assert!(refused.code == Some(1) && refused.says("a newer release of metaq has written it"), "{refused:?}");
 }

@@ -465,3 +465,38 @@ impl State {
         topics.and(groups).and(locks).and(self.save_modes().await).and(self.save_offsets().await)
     }
 }
+
+#[cfg(feature = "tokio")]
+#[cfg(test)]
+mod tests {
+    use super::FlusherMessage;
+    use crate::actors::state::KnownGroup;
+    use crate::server::for_tests::{LIMIT, start, until};
+
+    #[tokio::test]
+    async fn the_replicas_that_sends_need_are_saved_with_their_setting_or_else_by_the_next_scan() {
+        let data = tempfile::tempdir().unwrap();
+        let broker = start(data.path(), "brokerRole=SYNC_MASTER").await;
+        let backend = broker.backend();
+        let env = &backend.node.env;
+        let flusher = backend.tables.flusher.actor().unwrap();
+        let require = async |replicas: usize| {
+            let (done, updated) = tokio::sync::oneshot::channel();
+            let text = format!("inSyncReplicas={replicas}");
+            assert!(flusher.cast(FlusherMessage::UpdateSettings { text, done }).is_ok());
+            assert!(updated.await.unwrap().is_ok());
+        };
+        let saved = || KnownGroup::open(env, data.path()).unwrap().get().nodes_needed;
+        require(3).await;
+        assert_eq!(saved(), 3);
+
+        let obstacle = data.path().join("config/replicaGroup.json.tmp");
+        env.disk.create_dir_all(&obstacle).unwrap();
+        require(4).await;
+        assert_eq!(saved(), 3);
+        env.disk.remove_dir_all(&obstacle).unwrap();
+        assert!(flusher.cast(FlusherMessage::Scan).is_ok());
+        until(&backend, || saved() == 4).await;
+        broker.stop(LIMIT).await.unwrap();
+    }
+}
