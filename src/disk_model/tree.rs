@@ -57,6 +57,8 @@ struct Directory {
     names: BTreeMap<String, Entry>,
     durable: BTreeMap<String, Entry>,
     changes: Vec<Change>,
+    /// The entries that were durable in another directory, and have been moved here since the last power cut.
+    arrivals: Vec<(String, Entry)>,
     settled: u64,
 }
 
@@ -225,8 +227,11 @@ impl Tree {
         let (from_parent, from_name) = self.parent(from)?;
         let (to_parent, to_name) = self.parent(to)?;
         if from_parent != to_parent {
-            // A move has two halves, each durable once its directory is fsynced. A power cut may thus leave both names,
-            // or none.
+            // A move has two halves, each durable once its directory is fsynced. A power cut may thus leave both names.
+            // It never takes the last name of what had a durable one, since file systems journal a rename as a whole.
+            if self.directories[&from_parent].durable.get(&from_name) == Some(&entry) {
+                self.directories.entry(to_parent).or_default().arrivals.push((to_name.clone(), entry));
+            }
             self.change(to_parent, Change::Set(to_name, entry));
             self.change(from_parent, Change::Remove(from_name));
         } else if from_name != to_name {
@@ -288,8 +293,19 @@ impl Tree {
 
     /// Simulates a power cut. `style` is called once for each directory and file, and gives its pattern of loss.
     pub fn power_cut(&mut self, style: &mut dyn FnMut() -> Style, choose: &mut dyn Choose) {
-        for directory in self.directories.values_mut() {
+        let mut moved = Vec::new();
+        for (id, directory) in &mut self.directories {
+            let arrivals = std::mem::take(&mut directory.arrivals).into_iter();
+            let present = arrivals.filter(|(name, entry)| directory.names.get(name) == Some(entry));
+            moved.extend(present.map(|(name, entry)| (*id, name, entry)));
             directory.power_cut(style(), choose);
+        }
+        for (id, name, entry) in moved {
+            if !self.directories.values().flat_map(Directory::entries).any(|named| named == entry) {
+                let directory = self.directories.entry(id).or_default();
+                directory.durable.insert(name.clone(), entry);
+                directory.names.insert(name, entry);
+            }
         }
         self.forget_unreachable();
         for file in self.files.values() {

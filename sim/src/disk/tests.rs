@@ -161,6 +161,17 @@ fn an_unsynced_rename_leaves_the_old_file_or_the_new_one() {
 }
 
 #[test]
+fn an_unsynced_move_to_another_directory_leaves_either_name_or_both() {
+    let before = |_, _, env: Env| async move {
+        env.disk.create_dir_all(path("/to")).unwrap();
+        write_synced(&*env.disk, "/a", b"old").await;
+        env.disk.rename(path("/a"), path("/to/a")).unwrap();
+    };
+    let seen = after_power_cuts(before, |disk| (disk.exists(path("/a")), disk.exists(path("/to/a"))));
+    assert_eq!(seen, BTreeSet::from([(false, true), (true, false), (true, true)]));
+}
+
+#[test]
 fn an_unsynced_removal_may_come_back() {
     let before = |_, _, env: Env| async move {
         write_synced(&*env.disk, "/a", b"old").await;
