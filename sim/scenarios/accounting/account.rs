@@ -61,6 +61,9 @@ enum Fate {
 pub struct Account {
     /// Whether the group is owed the messages that are stored from now on.
     pub has_begun: bool,
+    /// The messages below this offset are older than the group. Another master may still date the group's start back to a
+    /// crash or an election before them: see "Where a new group starts" in docs/consuming.md.
+    pub backdated_below: u64,
     /// By queue offset.
     fates: Vec<Fate>,
     /// The offset below which retention has deleted the messages.
@@ -227,7 +230,9 @@ impl Account {
                 let fate = self.fates.get(offset as usize);
                 let has_expired = miss.cause == Cause::Retention && offset < self.first;
                 let is_out_of_reach = has_expired || miss.cause == Cause::RemovedQueue;
+                let is_backdated = miss.cause == Cause::LateStart && offset < self.backdated_below;
                 let is_explained = match fate {
+                    Some(Fate::NotOwed | Fate::Owed) if is_backdated => true,
                     Some(Fate::Missed(cause)) => *cause == miss.cause || has_expired,
                     Some(Fate::Stranded) => miss.cause == Cause::RemovedQueue,
                     Some(Fate::Optional | Fate::Forgotten) => is_out_of_reach,
@@ -321,6 +326,17 @@ mod tests {
         account.stands_at(3, true);
         assert!(account.is_in(&[]).is_err() && account.is_in(&record(3..4, Cause::Retention)).is_ok());
         assert!(account.explains(&record(2..4, Cause::Retention)).is_err());
+    }
+
+    #[test]
+    fn a_start_that_is_dated_back_explains_only_a_late_start_of_older_messages() {
+        let mut account = account();
+        assert!(account.explains(&record(0..2, Cause::LateStart)).is_err());
+        account.backdated_below = 3;
+        assert!(account.explains(&record(0..2, Cause::LateStart)).is_ok());
+        assert!(account.explains(&record(0..2, Cause::Seek)).is_err());
+        assert!(account.explains(&record(2..3, Cause::LateStart)).is_err(), "the group has got it");
+        assert!(account.explains(&record(4..5, Cause::LateStart)).is_err(), "it is newer than the group");
     }
 
     #[test]

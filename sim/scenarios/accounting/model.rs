@@ -155,6 +155,9 @@ impl Model {
         for (queue, range) in &self.ranges {
             group.account(*queue).set_end(range.end);
             group.account(*queue).expire(range.start, false);
+            if !has_start && self.stage.members.len() > 1 {
+                group.account(*queue).backdated_below = range.end;
+            }
         }
         Ok(group)
     }

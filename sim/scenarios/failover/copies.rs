@@ -33,7 +33,8 @@ pub const SNAPSHOT: Scenario = Scenario {
 .reaches("a host could be lost after a return from snapshots");
 
 fn draft(draft: &mut Draft) {
-    load(cluster(draft), 4);
+    // Every batch fits, since health would warn of a refused one-way batch for an hour.
+    load(cluster(draft), 4).set("maxMessageSize", 8192);
 }
 
 async fn snapshot(world: World, plan: Arc<Plan>) -> Verdict {

@@ -110,6 +110,8 @@ impl Story {
         if self.random.chance(700) {
             self.world.sleep(Duration::from_micros(*self.random.pick(&[0, 0, 1_000, 5_000, 600_000]))).await;
             self.crash().await;
+            // A power cut may have taken the last fill.
+            self.fill().await?;
         }
 
         let deadline = self.world.now() + WITHIN;
@@ -117,10 +119,6 @@ impl Story {
             while number(&self.lone.cluster.ask(0, requests::min_offset(topic, 0)).await?, "offset") < end {
                 if self.world.now() > deadline {
                     return Err(Violation::new(GOES_ON, format!("{topic} still has messages below {end:?}")));
-                }
-                // A power cut may have taken the last fill.
-                if self.random.chance(20) {
-                    self.fill().await?;
                 }
                 self.world.sleep(Duration::from_millis(200)).await;
             }

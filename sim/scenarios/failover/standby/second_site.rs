@@ -113,7 +113,6 @@ impl Sites {
     fn check_log(&self, group: usize, whole_at: Option<Millis>) -> Verdict {
         let log = Log::read(&self.world.disk(self.standby), &store(group));
         let sent = self.sent(group);
-        log.is_prefix_of(&sent).map_err(|finding| Violation::new(PREFIX, finding))?;
         sometimes!(sent.last().is_some_and(|last| !log.has(last)), "a take-over lost acknowledged messages");
         let is_whole = whole_at.map_or(Ok(()), |moment| log.is_whole_at(moment, &sent));
         is_whole.map_err(|finding| Violation::new(TRUE_LAG, finding))
@@ -121,6 +120,7 @@ impl Sites {
 
     /// Starts the standby's machine as a node, with two more. `former` is one of those, with its folder from before.
     async fn start_second_site(&mut self, former: Option<NodeId>) -> Verdict {
+        let sent = Vec::from_iter((0..self.groups()).map(|group| self.sent(group)));
         self.world.network().set_distant(self.standby, None);
         self.world.open_all_links();
         self.site = Nodes::as_up(&self.world, &self.plan, self.groups());
@@ -142,6 +142,11 @@ impl Sites {
             self.site.start(former, &self.hosts);
         }
         self.await_whole().await?;
+        // A power cut may leave a hole in the unsynced tail, and only the start truncates the log there.
+        for (group, sent) in sent.iter().enumerate() {
+            let log = Log::read(&self.world.disk(self.standby), &store(group));
+            log.is_prefix_of(sent).map_err(|finding| Violation::new(PREFIX, finding))?;
+        }
 
         let keeps_consumers = [false, true, self.random.chance(500)][(self.plan.seed % 3) as usize];
         if !keeps_consumers {
