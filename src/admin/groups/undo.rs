@@ -108,18 +108,21 @@ fn drop_finished_runs(requests: &mut Vec<(String, RecordedChange)>) {
     let is_reset = |it: &RecordedChange| it.old != it.new && !it.line().is_some_and(|line| line.starts_with(UNDO));
     let last = requests.iter().map(|(_, it)| it).rfind(|it| is_reset(it)).cloned();
     let Some(last) = last.filter(|it| it.line().is_some()) else { return };
-    let mut reached = BTreeMap::<_, (Millis, BTreeSet<_>)>::new();
-    for request @ (_, change) in requests.iter().filter(|(_, it)| it.line() == last.line() && it.time <= last.time) {
-        let (ended, queues) = reached.entry(&change.command).or_default();
-        *ended = change.time;
+    let mut reached = BTreeMap::<_, (Vec<_>, BTreeSet<_>)>::new();
+    for request @ (broker, change) in requests.iter().filter(|(_, it)| it.line() == last.line() && it.time <= last.time)
+    {
+        let (times, queues) = reached.entry(&change.command).or_default();
+        times.push((change.time, broker.clone()));
         queues.extend(queues_of(request));
     }
     let of_last = requests.iter().filter(|(_, it)| it.command == last.command).flat_map(queues_of).collect();
     reached.remove(&last.command);
-    let finished = reached.into_values().filter(|(_, queues)| queues.is_superset(&of_last)).map(|(ended, _)| ended);
-    if let Some(ended) = finished.max() {
-        requests.retain(|(_, it)| it.time > ended || it.command == last.command);
-    }
+    let finished = reached.into_values().filter(|(_, queues)| queues.is_superset(&of_last));
+    let times = BTreeSet::from_iter(finished.flat_map(|(times, _)| times));
+    let Some(&(latest, _)) = times.last() else { return };
+    // The brokers' clocks may differ, so each has an end of its own.
+    let ended = |broker: &str| times.iter().rfind(|(_, at)| at == broker).map_or(latest, |(time, _)| *time);
+    requests.retain(|(broker, it)| it.time > ended(broker) || it.command == last.command);
 }
 
 /// Whether the topic was deleted at or after `time`, as far as the caller may see its changes.
@@ -223,6 +226,7 @@ fn queues_of((broker, change): &(String, RecordedChange)) -> BTreeSet<(String, i
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::proto::body::changes::LINE;
 
     #[test]
     fn only_the_requests_of_the_last_command_are_undone() {
@@ -238,5 +242,21 @@ mod tests {
         ];
         assert_eq!(last_of(&moves).unwrap().before, [(("a".into(), 0), Some(4)), (("a".into(), 1), Some(3))].into());
         assert_eq!(last_of(&moves[..2]).unwrap().before, [(("a".into(), 0), Some(2))].into());
+    }
+
+    #[test]
+    fn a_finished_run_hides_no_later_request_at_a_broker_whose_clock_is_behind() {
+        let moved = |(broker, run, time, old): (&str, u32, i64, i64)| {
+            let [old, new] = [old, 0].map(|offset| [("0".to_owned(), offset.to_string())].into());
+            let command = Some(format!("{LINE}reset {run}"));
+            (broker.to_owned(), RecordedChange { command, time: Millis(time), old, new, ..Default::default() })
+        };
+        // Run 1 has finished. Run 2 was interrupted after the broker `slow`, and run 3 has completed it.
+        let runs =
+            [("slow", 1, 10, 1), ("slow", 2, 20, 3), ("slow", 3, 30, 0), ("fast", 1, 110, 2), ("fast", 3, 130, 4)];
+        let mut moves = Vec::from(runs.map(moved));
+        drop_finished_runs(&mut moves);
+        let before = [(("slow".into(), 0), Some(3)), (("fast".into(), 0), Some(4))];
+        assert_eq!(last_of(&moves).unwrap().before, before.into());
     }
 }
