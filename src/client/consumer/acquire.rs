@@ -45,7 +45,7 @@ impl State {
             let seek = self.seeks.get(&queue).copied();
             async move {
                 let found = match seek {
-                    Some(target) => Ok((target.offset, None)),
+                    Some(offset) => Ok((offset, None)),
                     None => find_start(&core, &queue).await,
                 };
                 (queue, until, found)
@@ -56,14 +56,12 @@ impl State {
             match found {
                 Ok((offset, committed)) => {
                     acquired += 1;
-                    let paused = self.seeks.remove(&queue).is_some_and(|target| target.paused);
+                    self.seeks.remove(&queue);
                     tracing::debug!(?queue, offset, "acquired a queue");
                     if let Some(recorder) = self.core.recorder() {
                         recorder.began(&self.core.group, &queue, offset);
                     }
-                    let owned = OwnedQueue::new(queue, offset, committed, until);
-                    owned.set_paused(paused);
-                    self.begin(owned);
+                    self.begin(OwnedQueue::new(queue, offset, committed, until));
                 }
                 Err(error) => {
                     tracing::debug!(?queue, %error, "the start offset of a queue is not known yet");

@@ -1,6 +1,6 @@
 //! The settings and state that a consumer's `RebalanceActor`, pull loops and workers share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -138,6 +138,8 @@ pub(super) struct Core {
     pub membership: OnceLock<Membership>,
     /// Whether the application has paused pulling for all queues.
     pub paused: AtomicBool,
+    /// The queues that the application has paused. A pause outlasts a seek or a moved offset, but not the assignment.
+    pub paused_queues: Mutex<BTreeSet<MessageQueue>>,
     pub rebalance_failure: LastFailure,
     pub outage: Mutex<Outage>,
     /// Whether a `Rebalance` message is already in the actor's mailbox.
@@ -189,6 +191,11 @@ impl Core {
     /// broadcasting or groupless consumer is not recorded, because its messages say nothing about a group's progress.
     pub fn recorder(&self) -> Option<&Recorder> {
         if matches!(self.offsets, Offsets::Brokers) { self.client.recorder.get() } else { None }
+    }
+
+    /// Whether the application has paused this queue, or all.
+    pub fn is_paused(&self, queue: &MessageQueue) -> bool {
+        self.paused.load(Ordering::Acquire) || self.paused_queues.lock().contains(queue)
     }
 
     /// Records the consumer's configuration for the audit. `moved` means that a seek or a reset has changed its

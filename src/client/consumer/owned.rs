@@ -21,7 +21,6 @@ pub(super) struct OwnedQueue {
     /// Set when the queue is revoked. No pull or listener call starts afterwards, and only the release commits its
     /// offset.
     dropped: AtomicBool,
-    paused: AtomicBool,
     /// Wakes the pull loop when buffer space is freed, the subscription changes, or the queue is resumed or revoked.
     pub room: Notify,
     /// Wakes the orderly worker when messages arrive or the queue is revoked.
@@ -48,7 +47,6 @@ impl OwnedQueue {
             queue,
             process: Mutex::new(ProcessQueue::starting_at(start)),
             dropped: AtomicBool::new(false),
-            paused: AtomicBool::new(false),
             room: Notify::new(),
             arrived: Notify::new(),
             lost: Notify::new(),
@@ -71,15 +69,6 @@ impl OwnedQueue {
         self.room.notify_one();
         self.arrived.notify_one();
         first
-    }
-
-    pub fn is_paused(&self) -> bool {
-        self.paused.load(Ordering::Acquire)
-    }
-
-    pub fn set_paused(&self, paused: bool) {
-        self.paused.store(paused, Ordering::Release);
-        self.room.notify_one();
     }
 
     pub fn process(&self) -> MutexGuard<'_, ProcessQueue> {

@@ -343,12 +343,17 @@ impl PullConsumer {
 
     /// Stops fetching from these queues until [`PullConsumer::resume`].
     pub fn pause(&self, queues: &[MessageQueue]) {
-        self.set_paused(queues, true);
+        self.core.paused_queues.lock().extend(queues.iter().cloned());
     }
 
     /// Resumes fetching from paused queues.
     pub fn resume(&self, queues: &[MessageQueue]) {
-        self.set_paused(queues, false);
+        for queue in queues {
+            self.core.paused_queues.lock().remove(queue);
+            if let Some(owned) = self.core.owned().get(queue) {
+                owned.room.notify_one();
+            }
+        }
     }
 
     /// Marks all polled messages as consumed, commits them if auto-commit is on, and leaves the group. If the consumer
@@ -371,13 +376,6 @@ impl PullConsumer {
         }
     }
 
-    fn set_paused(&self, queues: &[MessageQueue], paused: bool) {
-        let owned = self.core.owned();
-        for queue in queues.iter().filter_map(|queue| owned.get(queue)) {
-            queue.set_paused(paused);
-        }
-    }
-
     /// Takes a batch from the next queue, round-robin, that has messages and is not paused.
     fn take(&mut self) -> Option<Batch> {
         let mut queues = self.owned();
@@ -385,7 +383,8 @@ impl PullConsumer {
             let behind = queues.partition_point(|owned| owned.queue <= *last);
             queues.rotate_left(behind);
         }
-        let owned = queues.into_iter().find(|owned| !owned.is_paused() && owned.process().has_more())?;
+        let owned =
+            queues.into_iter().find(|owned| !self.core.is_paused(&owned.queue) && owned.process().has_more())?;
         self.last = Some(owned.queue.clone());
         let mut messages = owned.process().take(self.poll_max);
         let taken = messages.len();

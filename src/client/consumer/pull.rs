@@ -72,8 +72,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
 
 /// Flow control: waits while the queue's buffer is full, or pulling is paused.
 async fn wait_for_room(core: &Core, owned: &OwnedQueue) {
-    let paused = || owned.is_paused() || core.paused.load(Ordering::Acquire);
-    while !owned.is_dropped() && (paused() || owned.process().is_full(&core.settings.limits)) {
+    while !owned.is_dropped() && (core.is_paused(&owned.queue) || owned.process().is_full(&core.settings.limits)) {
         // A paused queue makes no pull that could end its failure.
         core.note(&owned.pull_failure, None);
         owned.room.notified().await;

@@ -18,7 +18,6 @@ use tracing::Instrument;
 
 use super::core::Core;
 use super::owned::OwnedQueue;
-use super::seek::SeekTarget;
 use super::stop::CommitError;
 use crate::client::MessageQueue;
 use crate::client::error::ANY_BROKER;
@@ -75,7 +74,7 @@ pub(super) struct State {
     pub failures: Vec<Error>,
     /// The offsets at which queues restart after a seek, a reset or a moved offset. An entry is removed when its queue
     /// is acquired again, or assigned to another member.
-    pub seeks: BTreeMap<MessageQueue, SeekTarget>,
+    pub seeks: BTreeMap<MessageQueue, i64>,
 }
 
 impl Actor for RebalanceActor {
@@ -111,7 +110,7 @@ impl Actor for RebalanceActor {
                 // With auto-commit, the release commits `next` and the queue restarts there. Without it, remember
                 // `next`.
                 if !state.core.auto_commits() && !owned.is_dropped() {
-                    state.seeks.insert(owned.queue.clone(), SeekTarget { offset: next, paused: owned.is_paused() });
+                    state.seeks.insert(owned.queue.clone(), next);
                 }
                 state.release(vec![(owned, Some(next))]).await;
                 state.rebalance().await;
@@ -160,6 +159,7 @@ impl State {
         let gone: Vec<_> = self.core.owned().values().filter(|o| !topics.contains(&o.queue.topic)).cloned().collect();
         self.release(gone.into_iter().map(|owned| (owned, None)).collect()).await;
         self.seeks.retain(|queue, _| topics.contains(&queue.topic));
+        self.core.paused_queues.lock().retain(|queue| topics.contains(&queue.topic));
         for topic in topics {
             match self.share(&topic).await {
                 Ok(share) => complete &= self.apply(&topic, share).await,
@@ -243,6 +243,7 @@ impl State {
             tracing::info!(group = self.core.group, topic, lost = lost.len(), new = new.len(), "rebalanced queues");
         }
         self.release(lost.into_iter().map(|owned| (Arc::clone(owned), None)).collect()).await;
+        self.core.paused_queues.lock().retain(|queue| queue.topic != topic || share.contains(queue));
         let (leaving, new): (Vec<_>, _) = new.into_iter().partition(|queue| self.core.leaving().contains_key(queue));
         self.acquire(new).await && leaving.is_empty()
     }

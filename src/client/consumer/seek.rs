@@ -47,14 +47,6 @@ pub enum Position {
     Time(SystemTime),
 }
 
-/// The state in which a released queue restarts when it is acquired again.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct SeekTarget {
-    pub offset: i64,
-    /// Whether the application has paused the queue.
-    pub paused: bool,
-}
-
 impl Core {
     /// Moves the position in an owned queue, and waits until the `RebalanceActor` has handled that.
     pub async fn seek(&self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
@@ -104,18 +96,14 @@ impl State {
         let mut any = false;
         for (queue, offset) in offsets {
             let owned = self.core.owned().get(&queue).cloned();
-            let paused = match (&owned, self.core.leaving().get_mut(&queue)) {
-                (Some(owned), _) => owned.is_paused(),
-                (None, Some(leaving)) => {
-                    // The release still waits for a listener call. Make it commit the new offset, whatever that call
-                    // returns.
-                    leaving.offset = Some(offset);
-                    leaving.owned.is_paused()
-                }
+            match (&owned, self.core.leaving().get_mut(&queue)) {
+                (Some(_), _) => {}
+                // The release still waits for a listener call. Make it commit the new offset, whatever that call returns.
+                (None, Some(leaving)) => leaving.offset = Some(offset),
                 (None, None) => continue,
-            };
+            }
             any = true;
-            self.seeks.insert(queue, SeekTarget { offset, paused });
+            self.seeks.insert(queue, offset);
             taken.extend(owned.map(|owned| (owned, Some(offset))));
         }
         self.release(taken).await;

@@ -105,6 +105,7 @@ impl Setup {
             actor: OnceLock::new(),
             membership: OnceLock::new(),
             paused: AtomicBool::new(false),
+            paused_queues: Mutex::default(),
             rebalance_failure: LastFailure::default(),
             outage: Mutex::default(),
             rebalance_pending: AtomicBool::new(false),

@@ -1,12 +1,14 @@
 //! Consumers of a broker that says what a test wants.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use metaq::client::{Action, Client};
 use metaq::proto::body::{HeartbeatData, from_slice};
 use metaq::proto::remoting::{Command, Response, request, response};
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use super::polling::poll;
 use super::support::{Seen, push};
@@ -126,6 +128,36 @@ async fn a_member_with_auto_commit_commits_a_moved_offset_and_goes_on_at_its_gro
     let pull = eventually(async || broker.asked(request::PULL_MESSAGE).into_iter().find(is_moved)).await;
     assert_eq!(broker.asked(request::UPDATE_CONSUMER_OFFSET)[0].ext("commitOffset"), Some("2"));
     assert_eq!(pull.ext("queueOffset"), Some("4"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_queue_stays_paused_when_the_broker_moves_its_offset() {
+    let pulled = Arc::new(Notify::new());
+    let is_paused = Arc::new(OnceLock::new());
+    let (pull, pause) = (Arc::clone(&pulled), Arc::clone(&is_paused));
+    let (nameserver, _broker) = broker(move |command| match (command.code, command.ext("queueOffset")) {
+        (request::QUERY_CONSUMER_OFFSET, _) => {
+            Some(Response::success().with("offset", if pause.get().is_some() { "0" } else { "7" }))
+        }
+        (request::PULL_MESSAGE, Some("7")) => {
+            pull.notify_one();
+            tokio::task::block_in_place(|| pause.wait());
+            Some(Response { code: response::PULL_OFFSET_MOVED, ..found(0, Vec::new()) })
+        }
+        (request::PULL_MESSAGE, Some("0")) => Some(found(1, stored_record(b"m0", ""))),
+        _ => None,
+    })
+    .await;
+    let client = Client::new(&nameserver.address).unwrap();
+    let queues = client.admin().queues("Orders").await.unwrap();
+    let mut consumer = client.pull_consumer("cg").subscribe("Orders", "*").start().await.unwrap();
+    pulled.notified().await;
+    consumer.pause(&queues);
+    is_paused.set(()).unwrap();
+    eventually(async || (consumer.positions() == [(queues[0].clone(), 0)]).then_some(())).await;
+    assert!(consumer.poll(Duration::from_millis(200)).await.unwrap().is_empty());
+    consumer.resume(&queues);
+    assert_eq!(poll(&mut consumer, 1).await, ["m0"]);
 }
 
 /// Regression test: the broker refused the hand-back, and the message was lost.
