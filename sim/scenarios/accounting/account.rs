@@ -78,6 +78,7 @@ impl Account {
         self.position = self.position.min(end);
         self.fates.resize(end as usize, if self.has_begun { Fate::Owed } else { Fate::Optional });
         self.first = self.first.min(end);
+        self.backdated_below = self.backdated_below.min(end);
     }
 
     /// Notes that the topic was deleted, and that the new one begins at `origin`.
@@ -337,6 +338,9 @@ mod tests {
         assert!(account.explains(&record(0..2, Cause::Seek)).is_err());
         assert!(account.explains(&record(2..3, Cause::LateStart)).is_err(), "the group has got it");
         assert!(account.explains(&record(4..5, Cause::LateStart)).is_err(), "it is newer than the group");
+        account.set_end(1);
+        account.set_end(2);
+        assert!(account.explains(&record(1..2, Cause::LateStart)).is_err(), "it has the offset of a lost message");
     }
 
     #[test]

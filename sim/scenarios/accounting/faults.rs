@@ -65,6 +65,7 @@ impl Model {
         let master = self.stage.present_master(broker);
         let mut others = self.stage.members[broker].clone();
         let laggard = others.remove(usize::from(others[0] == master));
+        let committed = Vec::from_iter(self.groups.iter().map(|group| group.member.committed_at.clone()));
         self.world.kill(laggard);
         self.stage.become_whole().await?;
 
@@ -80,6 +81,10 @@ impl Model {
             }
         }
         others.iter().for_each(|node| self.world.boot(*node));
+        // The winner has not seen the commits since it was killed.
+        for (group, before) in self.groups.iter_mut().zip(committed) {
+            group.member.committed_at.retain(|at| *at != broker || before.contains(at));
+        }
         self.recover(broker).await?;
         let has_lost = held != self.ranges && !self.running().is_empty();
         sometimes!(has_lost, "a forced election took messages that a consumer had got");
@@ -207,6 +212,7 @@ impl Model {
 
     /// Waits until a replica group takes sends again, and enters what it has lost.
     pub async fn recover(&mut self, broker: usize) -> Verdict {
+        self.has_failed = true;
         if self.stage.plan.failover.is_some() {
             self.stage.become_whole().await?;
             self.stage.routes_name_masters().await?;

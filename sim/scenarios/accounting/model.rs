@@ -98,6 +98,8 @@ pub struct Model {
     pub ranges: BTreeMap<QueueId, Range<u64>>,
     /// The replica group that is down.
     pub down: Option<usize>,
+    /// Whether there has been a crash or an election.
+    pub has_failed: bool,
     /// When the last change that the broker saves only with the offsets is on the disks of all members.
     pub saved_at: Duration,
 }
@@ -116,6 +118,7 @@ impl Model {
             queue_count: 0,
             ranges: (0..stage.members.len()).flat_map(all).collect(),
             down: None,
+            has_failed: false,
             saved_at: Duration::ZERO,
         }
     }
@@ -155,7 +158,7 @@ impl Model {
         for (queue, range) in &self.ranges {
             group.account(*queue).set_end(range.end);
             group.account(*queue).expire(range.start, false);
-            if !has_start && self.stage.members.len() > 1 {
+            if !has_start && self.stage.members.len() > 1 && (self.has_failed || self.down.is_some()) {
                 group.account(*queue).backdated_below = range.end;
             }
         }
