@@ -57,7 +57,7 @@ struct Directory {
     names: BTreeMap<String, Entry>,
     durable: BTreeMap<String, Entry>,
     changes: Vec<Change>,
-    /// The entries that were durable in another directory, and have been moved here since the last power cut.
+    /// The entries that were durable in another directory, and whose move to this one is not durable yet.
     arrivals: Vec<(String, Entry)>,
     settled: u64,
 }
@@ -78,6 +78,8 @@ impl Directory {
         for change in self.changes.drain(..count) {
             change.apply(&mut self.durable);
         }
+        self.arrivals
+            .retain(|(name, entry)| self.durable.get(name) != Some(entry) && self.names.get(name) == Some(entry));
     }
 
     /// Loses some of the unsynced changes. A change survives only if all earlier changes of the same names did.

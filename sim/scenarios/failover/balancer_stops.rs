@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 
 use super::balancer::Balancer;
-use super::drafts::{cluster, load};
+use super::drafts::{cluster, healthy_load};
 use crate::checkers::Violation;
 use crate::client::Producer;
 use crate::kit::operator::Operator;
@@ -22,7 +22,7 @@ const SETTLES: &str = "a settled cluster is called healthy";
 pub const STOPS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
     ..Scenario::new("failover_balancer_stops", "the balancer stops, and health has to notice", |draft| {
-        load(cluster(draft), 1);
+        healthy_load(cluster(draft), 1);
     })
 }
 .reaches("health warned of a stopped balancer");

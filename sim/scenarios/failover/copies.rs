@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
-use super::drafts::{cluster, load};
+use super::drafts::{cluster, healthy_load};
 use super::tools::{await_healthy, await_warning, may_stop};
 use super::voter::settled;
 use crate::checkers::Violation;
@@ -33,8 +33,7 @@ pub const SNAPSHOT: Scenario = Scenario {
 .reaches("a host could be lost after a return from snapshots");
 
 fn draft(draft: &mut Draft) {
-    // Every batch fits, since health would warn of a refused one-way batch for an hour.
-    load(cluster(draft), 4).set("maxMessageSize", 8192);
+    healthy_load(cluster(draft), 4);
 }
 
 async fn snapshot(world: World, plan: Arc<Plan>) -> Verdict {

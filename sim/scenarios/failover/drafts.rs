@@ -18,6 +18,12 @@ pub fn load(draft: &mut Draft, seconds: u64) -> &mut Draft {
     draft.producers(2..=2, seconds * 16..=seconds * 16, &[250]).consumer(GROUP, 0)
 }
 
+/// Like [`load`], for a scenario that waits until the cluster is healthy. Every batch fits, since health would warn of a
+/// refused one-way batch for an hour.
+pub fn healthy_load(draft: &mut Draft, seconds: u64) -> &mut Draft {
+    load(draft, seconds).set("maxMessageSize", 8192)
+}
+
 /// A fault at a fixed time.
 pub fn at(draft: &mut Draft, ms: u64, fault: Fault) {
     draft.push(ms * 1_000, None, fault);

@@ -11,7 +11,7 @@ use metaq::proto::controller::{ControllerChange, Order, Overview};
 use metaq::proto::remoting::{Command, own_request, response};
 use serde_json::{from_slice, to_vec};
 
-use super::drafts::{cluster, cut, load};
+use super::drafts::{cluster, cut, healthy_load, load};
 use super::tools::{await_healthy, await_warning, may_stop};
 use crate::checkers::Violation;
 use crate::client::Remote;
@@ -39,7 +39,7 @@ pub const VOTER: Scenario = Scenario {
 .reaches("a controller was replaced, one added and one removed");
 
 fn draft(draft: &mut Draft) {
-    load(cluster(draft), 2).failover().apart = true;
+    healthy_load(cluster(draft), 2).failover().apart = true;
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
