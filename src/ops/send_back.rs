@@ -321,7 +321,7 @@ mod tests {
         let lane = backend.log.cold_reads.lane(None);
         for offset in 0..3 {
             refuse(backend, "A", offset..offset + 1);
-            until(backend, || {
+            until(|| {
                 take_back_refused(&backend.node, &backend.log, &backend.tables, &lane, GROUP);
                 take_back_refused(&backend.node, &backend.log, &backend.tables, &lane, GROUP);
                 refused(backend).is_empty()

@@ -5,7 +5,6 @@
 use std::cell::Cell;
 use std::fmt::Debug;
 use std::io;
-use std::net::SocketAddr;
 use std::ops::{Deref, Range};
 use std::path::Path;
 use std::rc::Rc;
@@ -16,9 +15,7 @@ use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
 
 use super::BrokerHandle;
-use super::colocated::SMALL;
-use super::for_tests::until;
-use crate::config::broker::BrokerSettings;
+use super::for_tests::{start_in, until};
 use crate::env::{BoxFuture, Clock, DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space, real};
 use crate::frontend::Backend;
 use crate::proto::message::{NewRecord, encode_record};
@@ -52,34 +49,18 @@ impl FaultyBroker {
     /// Starts on an empty directory, with `more` settings.
     pub(crate) async fn start(more: &str) -> FaultyBroker {
         let root = tempfile::tempdir().unwrap();
-        let mut settings = BrokerSettings::default();
-        settings.config.store_path_root_dir = root.path().display().to_string();
-        settings.apply(&format!("{SMALL}{SETTINGS}{more}")).unwrap();
         let mut env = real::env();
         let clock = Arc::new(SkippingClock { real: Arc::clone(&env.clock), skipped: Default::default() });
         let log_syncs = Arc::new(Mutex::new(()));
         env.clock = clock.clone();
         env.disk = Arc::new(FaultyDisk { real: Arc::clone(&env.disk), log_syncs: Arc::clone(&log_syncs) });
-        let handle = BrokerHandle::start(&env, settings, SocketAddr::from(([127, 0, 0, 1], 0)), None).await.unwrap();
+        let handle = start_in(&env, root.path(), &format!("{SETTINGS}{more}")).await;
         FaultyBroker { backend: handle.backend(), clock, log_syncs, _handle: handle, _root: root }
     }
 
     /// A record for queue 0.
     pub(crate) fn record<'a>(&self, topic: &'a str, body: &'a [u8], properties: &'a str) -> NewRecord<'a> {
-        NewRecord {
-            topic,
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: Millis(1),
-            born_host: self.node.advertised,
-            store_host: self.node.advertised,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body,
-            properties,
-            edits: &[],
-        }
+        NewRecord::plain(topic, body, properties, self.node.advertised, Millis(1))
     }
 
     /// Stores adjacent records without the checks of a send, and waits until they are confirmed.
@@ -93,7 +74,7 @@ impl FaultyBroker {
             batch.push(start, queue, store.tags_code(record.topic, record.properties));
         }
         let appended = self.log.writer.append(batch, true).await.unwrap();
-        until(self, || store.confirmed() == store.end()).await;
+        until(|| store.confirmed() == store.end()).await;
         appended.results.into_iter().map(Result::unwrap).collect()
     }
 

@@ -1,31 +1,27 @@
 //! Brokers and their peers on loopback, for the unit tests of replication and failover.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::panic::Location;
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
 use super::BrokerHandle;
+use super::for_tests::{ANY_PORT, LIMIT, start};
 use crate::actors::failover::{Failover, GroupSettings};
 use crate::actors::ha::StandbyCopy;
-use crate::config::broker::{BrokerSettings, InEffect};
-use crate::env::{Millis, Published, Retry, real, spawn};
+use crate::config::broker::InEffect;
+use crate::env::{Millis, Published, real, spawn};
 use crate::frontend::Backend;
 use crate::net::{ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service};
 use crate::proto::message::{NewRecord, encode_record, patch_offsets};
 use crate::proto::remoting::{Head, RawFrame, Response, encode_response};
 use crate::proto::{PhysicalOffset, QueueOffset};
 
-pub(crate) const HANG_LIMIT: Duration = Duration::from_secs(30);
 /// The size of each [`record`].
 pub(crate) const RECORD_SIZE: u64 = 100;
 
-const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
-const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nlistenPort=0\nmappedFileSizeCommitLog=4194304\n\
-                     mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\ndiskSpaceEnoughBytes=1\n";
+const SETTINGS: &str = "listenPort=0\nmappedFileSizeCommitLog=4194304\n";
 
 pub(crate) struct TestBroker {
     pub backend: Arc<Backend>,
@@ -47,10 +43,7 @@ impl TestBroker {
 
     async fn start(more_settings: &str) -> TestBroker {
         let data = tempfile::tempdir().unwrap();
-        let mut settings = BrokerSettings::default();
-        settings.config.store_path_root_dir = data.path().display().to_string();
-        settings.apply(&format!("{SMALL}{more_settings}")).unwrap();
-        let handle = BrokerHandle::start(&real::env(), settings, ANY_PORT, None).await.unwrap();
+        let handle = start(data.path(), &format!("{SETTINGS}{more_settings}")).await;
         TestBroker { backend: handle.backend(), handle, data }
     }
 
@@ -63,7 +56,7 @@ impl TestBroker {
     }
 
     pub(crate) async fn stop(self) {
-        self.handle.stop(HANG_LIMIT).await.unwrap();
+        self.handle.stop(LIMIT).await.unwrap();
     }
 }
 
@@ -122,31 +115,9 @@ impl Service for ScriptedPeer {
 /// The record of a master's log with this number, counted from 0. All are in queue 0 of the topic `T`.
 pub(crate) fn record(number: u64) -> Vec<u8> {
     let host = "127.0.0.1:10911".parse().unwrap();
-    let message = NewRecord {
-        topic: "T",
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(1),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &[7; 8],
-        properties: "",
-        edits: &[],
-    };
+    let message = NewRecord::plain("T", &[7; 8], "", host, Millis(1));
     let mut bytes = Vec::new();
     encode_record(&mut bytes, &message).unwrap();
     patch_offsets(&mut bytes, QueueOffset(number), PhysicalOffset(number * RECORD_SIZE), Millis(1));
     bytes
-}
-
-#[track_caller]
-pub(crate) fn until(condition: impl FnMut() -> bool) -> impl Future<Output = ()> {
-    let caller = Location::caller();
-    async move {
-        let retry = Retry::every(&real::env().clock, Duration::from_millis(10)).within(HANG_LIMIT);
-        assert!(retry.until(condition).await, "waited in vain at {caller}");
-    }
 }

@@ -47,7 +47,7 @@ pub(crate) use security::{new_inner_credentials, share_with_nameserver};
 #[cfg(feature = "tokio")]
 pub(crate) use settings::preview_settings;
 
-#[cfg(all(test, feature = "tokio"))]
+#[cfg(test)]
 pub(crate) mod for_tests;
 #[cfg(all(test, feature = "tokio"))]
 pub(crate) mod faults_for_tests;

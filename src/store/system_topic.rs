@@ -33,18 +33,8 @@ impl SystemTopic {
         properties: &str,
     ) -> Result<GroupId, StoreError> {
         let record = NewRecord {
-            topic: self.queue.topic(),
             queue_id: self.queue.id() as i32,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp,
-            born_host: self.host,
-            store_host: self.host,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body,
-            properties,
-            edits: &[],
+            ..NewRecord::plain(self.queue.topic(), body, properties, self.host, born_timestamp)
         };
         let start = batch.bytes.len();
         encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;

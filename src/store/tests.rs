@@ -22,20 +22,7 @@ const RECORD: u64 = 100;
 /// The record with this offset in queue 0 of topic `T`, for this position of the log.
 fn record(number: u64, position: u64, time: i64) -> Vec<u8> {
     let host = "127.0.0.1:10911".parse().unwrap();
-    let message = NewRecord {
-        topic: "T",
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(1),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &[7; 8],
-        properties: "",
-        edits: &[],
-    };
+    let message = NewRecord::plain("T", &[7; 8], "", host, Millis(1));
     let mut bytes = Vec::new();
     assert_eq!(encode_record(&mut bytes, &message).unwrap() as u64, RECORD);
     patch_offsets(&mut bytes, QueueOffset(number), PhysicalOffset(position), Millis(time));

@@ -83,7 +83,7 @@ mod tests {
         segment.read_at(first.0, &mut record).unwrap();
         let body = record.windows(4).position(|bytes| bytes == b"body").unwrap();
         segment.write_at(first.0 + body as u64, b"junk").unwrap();
-        until(&backend, || held(log, 0..2) == second).await;
+        until(|| held(log, 0..2) == second).await;
         broker.stop(LIMIT).await.unwrap();
     }
 

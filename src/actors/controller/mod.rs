@@ -323,7 +323,8 @@ impl ControllerHandle {
 mod tests {
     use super::*;
     use crate::env::real;
-    use crate::server::members_for_tests::{HANG_LIMIT, closing_peer};
+    use crate::server::for_tests::LIMIT;
+    use crate::server::members_for_tests::closing_peer;
 
     /// The broker sends no other heartbeat meanwhile, so it would count as dead.
     #[tokio::test]
@@ -343,7 +344,7 @@ mod tests {
         let controller = ControllerHandle::start(setup, options).await.unwrap();
 
         let heartbeat = Heartbeat { name: "broker-a".to_owned(), wait_ms: 3_600_000, ..Heartbeat::default() };
-        let answer = env.clock.timeout(HANG_LIMIT, controller.heartbeat(ConnectionId(1), heartbeat)).await;
+        let answer = env.clock.timeout(LIMIT, controller.heartbeat(ConnectionId(1), heartbeat)).await;
         assert!(matches!(answer, Some(Ok(_))));
         controller.stop().await;
     }

@@ -42,20 +42,7 @@ fn quorum_of(store: &Arc<Store>) -> Quorum {
 /// A batch of two records with these properties.
 fn batch_for(store: &Store, topic: &str, properties: &str) -> AppendBatch {
     let host = "127.0.0.1:1".parse().unwrap();
-    let record = NewRecord {
-        topic,
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(0),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: b"a book",
-        properties,
-        edits: &[],
-    };
+    let record = NewRecord::plain(topic, b"a book", properties, host, Millis(0));
     let mut batch = AppendBatch::default();
     for _ in 0..2 {
         let start = batch.bytes.len();

@@ -84,20 +84,7 @@ mod tests {
         let mut text = String::new();
         properties::append(&mut text, properties::TAGS, tag);
         let host = "1.2.3.4:5".parse().unwrap();
-        let new = NewRecord {
-            topic: "t",
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: Millis(1),
-            born_host: host,
-            store_host: host,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body: b"body",
-            properties: &text,
-            edits: &[],
-        };
+        let new = NewRecord::plain("t", b"body", &text, host, Millis(1));
         let (offset, physical) = (QueueOffset(7), PhysicalOffset(0));
         let mut record = Vec::new();
         encode_record(&mut record, &new).unwrap();

@@ -45,6 +45,24 @@ pub struct NewRecord<'a> {
 }
 
 impl<'a> NewRecord<'a> {
+    /// A record for queue 0, with no flags and no edits.
+    pub(crate) fn plain(topic: &'a str, body: &'a [u8], properties: &'a str, host: SocketAddr, born: Millis) -> Self {
+        NewRecord {
+            topic,
+            queue_id: 0,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp: born,
+            born_host: host,
+            store_host: host,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body,
+            properties,
+            edits: &[],
+        }
+    }
+
     /// Copies the message of `view`, for another topic or queue or with other properties. Retries, delayed deliveries
     /// and commits are such copies.
     pub fn copy_of(view: &RecordView<'a>, topic: &'a str, properties: &'a str) -> NewRecord<'a> {

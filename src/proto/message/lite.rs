@@ -110,20 +110,7 @@ mod tests {
 
     fn record(topic: &str, edits: &[Edit<'_>]) -> Vec<u8> {
         let host = "127.0.0.1:1".parse().unwrap();
-        let record = NewRecord {
-            topic,
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: Millis(0),
-            born_host: host,
-            store_host: host,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body: b"x",
-            properties: "__LITE_TOPIC\u{1}room",
-            edits,
-        };
+        let record = NewRecord { edits, ..NewRecord::plain(topic, b"x", "__LITE_TOPIC\u{1}room", host, Millis(0)) };
         let mut bytes = Vec::new();
         encode_record(&mut bytes, &record).unwrap();
         bytes

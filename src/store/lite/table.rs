@@ -425,20 +425,7 @@ mod tests {
     #[test]
     fn an_incarnation_that_has_got_a_message_since_it_was_found_idle_goes_on() {
         let host = "127.0.0.1:1".parse().unwrap();
-        let new = NewRecord {
-            topic: "Chat",
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: Millis(0),
-            born_host: host,
-            store_host: host,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body: b"x",
-            properties: "",
-            edits: &[],
-        };
+        let new = NewRecord::plain("Chat", b"x", "", host, Millis(0));
         let mut bytes = Vec::new();
         encode_record(&mut bytes, &new).unwrap();
         let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { panic!("it is no record") };

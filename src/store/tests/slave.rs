@@ -59,20 +59,7 @@ impl Slave {
         let mut all = Vec::new();
         for &record in records {
             let (Record::Plain(topic, number) | Record::Linked(topic, number) | Record::Origin(topic, number)) = record;
-            let message = NewRecord {
-                topic,
-                queue_id: 0,
-                flag: 0,
-                sys_flag: 0,
-                born_timestamp: Millis(1),
-                born_host: host,
-                store_host: host,
-                reconsume_times: 0,
-                prepared_transaction_offset: 0,
-                body: &[7; 8],
-                properties: "",
-                edits: &[],
-            };
+            let message = NewRecord::plain(topic, &[7; 8], "", host, Millis(1));
             let mut bytes = Vec::new();
             encode_record(&mut bytes, &message).unwrap();
             seal::reserve(&mut bytes, 0);

@@ -33,20 +33,9 @@ pub(super) fn fill(mut gap: &mut [u8], mut at: u64, ends_segment: bool) -> Optio
 
 fn record(at: u64, body_len: usize) -> Option<Vec<u8>> {
     let host = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let record = NewRecord {
-        topic: TOPIC,
-        queue_id: 0,
-        flag: 0,
-        sys_flag: sys_flag::TRANSACTION_ROLLBACK,
-        born_timestamp: Millis(0),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &vec![0; body_len],
-        properties: "",
-        edits: &[],
-    };
+    let body = vec![0; body_len];
+    let record =
+        NewRecord { sys_flag: sys_flag::TRANSACTION_ROLLBACK, ..NewRecord::plain(TOPIC, &body, "", host, Millis(0)) };
     let mut bytes = Vec::new();
     encode_record(&mut bytes, &record).ok()?;
     patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(at), Millis(0));

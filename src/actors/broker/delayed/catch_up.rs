@@ -107,7 +107,7 @@ mod tests {
         let originals = copies.iter().map(|copy| NewRecord { topic: system::SCHEDULE_TOPIC, queue_id, ..*copy });
         broker.append(&Vec::from_iter(originals)).await;
         // Once the broker's own actor has read the level, its search is over.
-        until(broker, || !progress(&broker.node, &broker.log, &broker.tables).is_empty()).await;
+        until(|| !progress(&broker.node, &broker.log, &broker.tables).is_empty()).await;
         if delivered > 0 {
             broker.append(&copies[..delivered]).await;
         }

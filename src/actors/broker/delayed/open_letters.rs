@@ -2,7 +2,8 @@
 //! segments that it wants (INV-RET-4).
 //!
 //! A roll appends copies to the letters' own queue, and then a [mark](Roll) that replaces the originals by them. A crash
-//! between the two leaves both open.
+//! between the two leaves both open. A crash amid a roll may also leave the copy of a letter open that was redriven or
+//! discarded during that roll. So a letter may show twice, and none is lost.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -266,7 +267,7 @@ mod tests {
         let before = broker.log.store.stored_end(DEAD, 0);
         let stall = broker.stall_syncs().await;
         let mut rolling = pin!(roll(broker));
-        until(broker, || {
+        until(|| {
             assert!(rolling.as_mut().now_or_never().is_none());
             broker.log.store.stored_end(DEAD, 0) > before
         })

@@ -98,7 +98,8 @@ mod tests {
     use crate::proto::body::peers::PeerRefusal;
     use crate::proto::body::to_vec;
     use crate::proto::controller::{Group, Member};
-    use crate::server::members_for_tests::{ScriptedPeer, TestBroker, until};
+    use crate::server::for_tests::until;
+    use crate::server::members_for_tests::{ScriptedPeer, TestBroker};
 
     #[test]
     fn a_certificate_counts_as_refused_if_a_member_refuses_it_and_none_accepts_it() {

@@ -292,7 +292,8 @@ impl Parts {
 #[cfg(test)]
 mod tests {
     use crate::proto::controller::Fitness;
-    use crate::server::members_for_tests::{TestBroker, until};
+    use crate::server::for_tests::until;
+    use crate::server::members_for_tests::TestBroker;
 
     #[tokio::test]
     async fn the_measured_fitness_is_kept_in_the_state_that_outlives_the_run() {

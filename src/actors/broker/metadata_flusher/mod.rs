@@ -496,7 +496,7 @@ mod tests {
         assert_eq!(saved(), 3);
         env.disk.remove_dir_all(&obstacle).unwrap();
         assert!(flusher.cast(FlusherMessage::Scan).is_ok());
-        until(&backend, || saved() == 4).await;
+        until(|| saved() == 4).await;
         broker.stop(LIMIT).await.unwrap();
     }
 }

@@ -464,7 +464,7 @@ mod tests {
             assert!(matches!(outcome, Err(BrokerError::OutcomeUnknown { .. })), "{outcome:?}");
         }
         drop(stall);
-        until(&broker, || broker.log.store.confirmed() == broker.log.store.end()).await;
+        until(|| broker.log.store.confirmed() == broker.log.store.end()).await;
         assert_eq!(broker.transactions.request(turn).await, Ok(()));
     }
 }

@@ -298,50 +298,29 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
 #[cfg(feature = "tokio")]
 #[cfg(test)]
 mod tests {
-    use std::net::{IpAddr, Ipv4Addr, SocketAddr};
     use std::time::Duration;
 
     use tempfile::TempDir;
 
     use super::*;
     use crate::broker::transaction::OP_PROPERTIES;
-    use crate::config::broker::BrokerSettings;
     use crate::env::{Point, Retry, real, spawn};
     use crate::ha::part_buffer::PartBuffer;
     use crate::proto::message::NewRecord;
     use crate::server::BrokerHandle;
+    use crate::server::for_tests::{self, ANY_PORT, LIMIT};
     use crate::store::Split;
 
-    const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
-                         mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\ndiskSpaceEnoughBytes=1\n";
-
-    const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
-    const LIMIT: Duration = Duration::from_secs(30);
     const HALF_PROPERTIES: &str = "PGROUP\x01pg\x02UNIQ_KEY\x01K\x02";
 
     async fn start(more_settings: &str) -> (TempDir, BrokerHandle) {
         let data = tempfile::tempdir().unwrap();
-        let mut settings = BrokerSettings::default();
-        settings.config.store_path_root_dir = data.path().display().to_string();
-        settings.apply(&format!("{SMALL}{more_settings}")).unwrap();
-        (data, BrokerHandle::start(&real::env(), settings, ANY_PORT, None).await.unwrap())
+        let broker = for_tests::start(data.path(), more_settings).await;
+        (data, broker)
     }
 
     async fn append(node: &Node, log: &Log, topic: &str, body: &[u8], properties: &str) {
-        let record = NewRecord {
-            topic,
-            queue_id: 0,
-            flag: 0,
-            sys_flag: 0,
-            born_timestamp: node.wall(),
-            born_host: node.advertised,
-            store_host: node.advertised,
-            reconsume_times: 0,
-            prepared_transaction_offset: 0,
-            body,
-            properties,
-            edits: &[],
-        };
+        let record = NewRecord::plain(topic, body, properties, node.advertised, node.wall());
         let mut batch = AppendBatch::default();
         let group = batch.next_group();
         restore::push((node, log), &mut QueueCache::default(), &mut batch, group, &record, 0).unwrap();

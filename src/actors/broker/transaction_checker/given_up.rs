@@ -209,7 +209,7 @@ mod tests {
         let settings = "transactionCheckMax=0\ntransactionTimeOut=0\ntransactionCheckInterval=100\n";
         let broker = FaultyBroker::start(settings).await;
         broker.put(system::TRANS_HALF_TOPIC, b"body", TEXT).await;
-        until(&broker, || broker.log.store.stored_end(GIVEN_UP, 0) > 0).await;
+        until(|| broker.log.store.stored_end(GIVEN_UP, 0) > 0).await;
         let position = held(&broker.log, EVERYTHING).unwrap();
         assert!(seal::is_continued(&restore::read(&broker.log, position, &mut Vec::new()).unwrap()));
     }

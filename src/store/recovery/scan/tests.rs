@@ -16,20 +16,8 @@ const IN_BODY: usize = 100;
 /// A record for the position `at`. Its properties are longer than a page.
 fn record(at: u64) -> Vec<u8> {
     let host = "127.0.0.1:10911".parse().unwrap();
-    let message = NewRecord {
-        topic: "T",
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(1),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &[7; 200],
-        properties: &format!("KEYS\u{1}{}\u{2}", "k".repeat(4500)),
-        edits: &[],
-    };
+    let keys = format!("KEYS\u{1}{}\u{2}", "k".repeat(4500));
+    let message = NewRecord::plain("T", &[7; 200], &keys, host, Millis(1));
     let mut bytes = Vec::new();
     encode_record(&mut bytes, &message).unwrap();
     patch_offsets(&mut bytes, QueueOffset(0), PhysicalOffset(at), Millis(1));

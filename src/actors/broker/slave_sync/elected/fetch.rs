@@ -186,7 +186,8 @@ mod tests {
     use crate::broker::table_copy::{Commits, Delta};
     use crate::net::{NoRequests, connect};
     use crate::proto::body::DataVersion;
-    use crate::server::members_for_tests::{HANG_LIMIT, ScriptedPeer, TestBroker};
+    use crate::server::for_tests::LIMIT;
+    use crate::server::members_for_tests::{ScriptedPeer, TestBroker};
 
     fn unchanged<V>() -> Option<Delta<V>> {
         Some(Delta { version: DataVersion::default(), put: Vec::new(), removed: Vec::new() })
@@ -204,7 +205,7 @@ mod tests {
             _ => Vec::new(),
         };
         let (_master, address) = ScriptedPeer::start(body_for).await;
-        let connection = connect(&node.env, &address, Arc::new(NoRequests), HANG_LIMIT).await.unwrap();
+        let connection = connect(&node.env, &address, Arc::new(NoRequests), LIMIT).await.unwrap();
         let rests_until = if is_resting { Millis(i64::MAX) } else { node.now() };
         let fetch = Fetch { node, connection: &connection, rests_until, has_new_start: false, is_of_standby: false };
         let question = TableChangeRequest { seen: Some(TableMarks::default()), ..TableChangeRequest::default() };
