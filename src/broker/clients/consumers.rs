@@ -480,9 +480,10 @@ impl Member {
         !self.is_secondary && !self.subscriptions.is_empty() && now.since(self.last_seen) <= HEARTBEAT_MS
     }
 
-    /// The text `TOPIC EXPRESSION` for each subscribed topic other than a retry topic.
+    /// The text `TOPIC EXPRESSION` for each subscribed topic other than a retry topic, with the filter of its last read.
     pub(crate) fn subscribes_to(&self) -> Vec<String> {
-        let own = self.subscriptions.iter().filter(|(topic, _)| !names::is_retry_topic(topic));
+        let all = BTreeMap::from_iter(self.subscriptions.iter().chain(&self.read_with));
+        let own = all.into_iter().filter(|(topic, _)| !names::is_retry_topic(topic));
         own.map(|(topic, subscribed)| format!("{topic} {}", subscribed.data.sub_string)).collect()
     }
 

@@ -341,7 +341,8 @@ impl PullConsumer {
         answer.await.unwrap_or(false)
     }
 
-    /// Stops fetching from these queues until [`PullConsumer::resume`].
+    /// Stops fetching from these queues until [`PullConsumer::resume`], or until a rebalance does not assign them to this
+    /// consumer.
     pub fn pause(&self, queues: &[MessageQueue]) {
         self.core.paused_queues.lock().extend(queues.iter().cloned());
     }

@@ -195,7 +195,7 @@ impl GroupReporter<'_> {
         let clients = self.tables.clients();
         report.members = consumer_connections(group, &clients).ok();
         let Some(info) = clients.consumers.info(group) else { return };
-        if !info.conflicts.is_empty() {
+        if !info.conflicts.is_empty() || clients.consumers.has_differing_filters(group) {
             let all = info.members.iter().map(|member| (member.client.to_string(), member.subscribes_to()));
             report.differing = all.filter(|(_, subscriptions)| !subscriptions.is_empty()).collect_map();
         }

@@ -7,6 +7,7 @@ use super::{Cause, Finding};
 use crate::admin::text::Value::{Command, Messages, Millis};
 use crate::admin::text::{sentence, with_flags, words};
 use crate::maps::CollectMap;
+use crate::proto::body::ConsumeType;
 use crate::proto::body::reports::{Barrier, GroupReport, QueueProgress, TopicProgress, Unmatched};
 
 /// A filter that may just be selective is reported only after it has rejected this many messages.
@@ -189,6 +190,19 @@ impl Case<'_> {
         let next =
             sentence!("Give all members the same topics and filters, or give each application a group of its own.");
         (kinds.len() > 1).then(|| Finding::new(Cause::Subscriptions, what, evidence, next))
+    }
+
+    /// Whether the broker may keep the queue's oldest message from its owner, because another member's filter wants it.
+    pub(super) fn waits_for_other_member(&self, queue: &Queue<'_>) -> bool {
+        let at = queue.at;
+        let members = self.reports.iter().filter(|(broker, _)| broker == queue.broker);
+        let subscriptions = members.flat_map(|(_, report)| report.differing.values().flatten());
+        let filters = subscriptions.filter_map(|it| it.strip_prefix(&queue.topic.topic)?.strip_prefix(' '));
+        // A pull consumer may not commit what it has skipped, so its offset can stand before that message.
+        let pulls = self.connections().any(|it| it.consume_type == ConsumeType::ConsumeActively);
+        let is_withheld =
+            at.owner.is_some() && !at.is_shared && (pulls || at.pulled <= at.oldest) && self.is_stalled(queue);
+        is_withheld && BTreeSet::from_iter(filters).len() > 1
     }
 
     pub(super) fn same_client_id(&self) -> Option<Finding> {

@@ -237,6 +237,7 @@ impl<'a> Case<'a> {
             }
             let open = self.open_queues();
             let behind = open.iter().filter(|queue| self.is_behind(queue) && !self.is_unread(&queue.topic.topic));
+            let behind = behind.filter(|queue| !self.waits_for_other_member(queue));
             let (unreached, behind): (Vec<_>, _) = behind.partition(|queue| !self.has_members_at(queue.broker));
             found.extend(self.unreached_brokers(&unreached));
             let (held, behind): (Vec<_>, _) = behind.into_iter().partition(|queue| self.waits_for_rate(queue));

@@ -36,13 +36,14 @@ impl Heads {
 }
 
 impl Case<'_> {
-    fn heads(&self) -> Heads {
+    pub(super) fn heads(&self) -> Heads {
         let open = self.open_queues();
         let is_stuck = |queue: &Queue<'_>| {
             open.iter().any(|it| std::ptr::eq(it.at, queue.at))
                 && self.has_members_at(queue.broker)
                 && self.is_behind(queue)
                 && !self.waits_for_rate(queue)
+                && !self.waits_for_other_member(queue)
                 && self.is_stuck(queue, &open)
                 && self.can_skip(queue)
         };
@@ -68,6 +69,9 @@ impl Case<'_> {
         let at = queue.at;
         if at.lag() > 0 && self.is_paused_at(queue.broker) {
             return Some("it is paused");
+        }
+        if self.is_behind(queue) && self.waits_for_other_member(queue) {
+            return Some("its members subscribe differently");
         }
         let has_moved = at.idle_ms.is_some();
         let is_watched_briefly = at.owner.is_some() && at.still_ms.is_none_or(|ms| ms < self.patience_ms);

@@ -5,7 +5,7 @@ use super::{Cause, Explanation};
 use crate::env::Millis;
 use crate::proto::body::misses::{Miss, MissCause, QueueMisses};
 use crate::proto::body::reports::{Finishing, GroupReport, QueueProgress, TopicProgress};
-use crate::proto::body::{Connection, ConsumerConnection, SubscriptionGroupConfig, from_slice};
+use crate::proto::body::{Connection, ConsumeType, ConsumerConnection, SubscriptionGroupConfig, from_slice};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -107,6 +107,31 @@ fn a_fresh_lag_and_a_queue_that_was_only_idle_are_no_trouble() {
 fn no_member_is_blamed_for_a_removed_queue() {
     assert!(causes(vec![QueueProgress { is_stranded: true, ..stalled(0) }]).is_empty());
     assert_eq!(causes(vec![stalled(0)]), [Cause::StuckMember]);
+}
+
+#[test]
+fn no_member_is_blamed_for_a_message_that_waits_for_another_filter() {
+    for (consume_type, pulled, others, is_stuck) in [
+        (ConsumeType::ConsumePassively, 100, "T b", false),
+        (ConsumeType::ConsumePassively, 101, "T b", true),
+        (ConsumeType::ConsumePassively, 100, "T2 b", true),
+        (ConsumeType::ConsumeActively, 101, "T b", false),
+    ] {
+        let member = Connection { client_id: "a".to_owned(), ..Connection::default() };
+        let queues = vec![QueueProgress { pulled, ..stalled(0) }];
+        let report = GroupReport {
+            members: Some(ConsumerConnection { connection_set: vec![member], consume_type, ..Default::default() }),
+            topics: vec![TopicProgress { topic: "T".to_owned(), queues, ..Default::default() }],
+            differing: [("a", "T a"), ("other", others)].map(|(id, it)| (id.to_owned(), vec![it.to_owned()])).into(),
+            ..GroupReport::default()
+        };
+        let reports = [("b".to_owned(), report)];
+        let case = Case::new("g", &reports, &[], 30_000, &str::to_owned);
+        let causes = Vec::from_iter(case.explain().findings.iter().map(|it| it.cause));
+        assert_eq!(causes[0], Cause::Subscriptions);
+        assert_eq!(causes[1..], Vec::from_iter(is_stuck.then_some(Cause::StuckMember)));
+        assert_eq!(case.heads().queues[0].is_stuck, is_stuck, "for `group skip`");
+    }
 }
 
 #[test]

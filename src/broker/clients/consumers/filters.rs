@@ -106,6 +106,11 @@ impl ConsumerGroups {
         is_accounted(group).then(|| Arc::clone(filters))
     }
 
+    /// Whether the filters of a group's members differ for any topic.
+    pub(crate) fn has_differing_filters(&self, group: &str) -> bool {
+        self.groups.get(group).is_some_and(|it| !it.differing.is_empty())
+    }
+
     /// Records the filter that a member's read carries. A gRPC SDK reports a new filter in its settings only minutes
     /// after it has begun to use it, also for a new topic.
     pub(crate) fn note_filter(

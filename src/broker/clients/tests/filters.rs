@@ -86,6 +86,9 @@ fn the_filter_of_a_subscribers_pulls_counts_until_it_subscribes_anew_or_leaves()
         broker
     };
     let mut broker = reading();
+    let members = broker.clients.consumers.info("g").unwrap().members;
+    assert_eq!(Vec::from_iter(members.iter().flat_map(|it| it.subscribes_to())), ["t A", "t B"]);
+    assert!(broker.clients.consumers.has_differing_filters("g"));
     broker.beat(2, &puller("b", "*"), 3_600_000);
     assert_eq!(broker.differing(), "A, B");
     broker.beat(2, &puller("b", "C"), 3_600_000);
