@@ -5,6 +5,7 @@ import re
 import sys
 import time
 import urllib.request
+from base64 import b64encode
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -15,7 +16,7 @@ from typing import Any
 
 from ..report import Report
 from ..sdk.scene import expect_equal, name_of
-from ..security.scene import expect
+from ..security.scene import ADMIN, expect, secret
 from . import cases, messages
 from .cases import Case
 from .scene import Scene
@@ -144,6 +145,8 @@ def lag_of_own_tag(samples: Samples) -> None:
 
 def lag_metric_of_own_tag(scene: Scene) -> None:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    # Only a login gets the names of groups.
+    opener.addheaders = [("Authorization", "Basic " + b64encode(f"{ADMIN}:{secret(ADMIN)}".encode()).decode())]
     series = r'^rocketmq_consumer_lag_messages\{.*"own-tag".*\} (\S+)'
     lag = 0.0
     for broker in scene.brokers.values():
