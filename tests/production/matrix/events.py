@@ -10,7 +10,7 @@ from harness.process import wait_until
 from ..cases import FULL_PERCENT
 from ..deployment import ASYNC_FLUSH, LIMIT_SECONDS
 from . import retention
-from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, ORDERLY, OWN_OFFSETS, PULL, Cell, Kind
+from .cells import ASSIGN, BROADCASTING, GO_RELEASE, JAVA_5_5_1, ORDERLY, OWN_OFFSETS, POP, PULL, Cell, Kind
 from .scene import COMMIT_SECONDS, HUNG, ONCE, QUEUES, TAKEN, TOPIC, Member, Scene
 from .servers import Single, Trio
 
@@ -76,6 +76,9 @@ def queues_added(scene: Scene, _: Single) -> None:
 
 def _remove_unread_queue(scene: Scene) -> None:
     scene.begin()
+    # The record of misses counts from the committed offset.
+    scene.settle()
+    time.sleep(COMMIT_SECONDS)
     with scene.paused():
         scene.send()
         scene.set_queues(QUEUES - 1, "--force")
@@ -209,6 +212,10 @@ def empty_volume(scene: Scene, servers: Single) -> None:
     servers.node.wipe()
     servers.start_node()
     scene.create_groups()
+    # A receiver has no offset that shows its age, so its group is new here. These servers have no young queues either.
+    for member in scene.members:
+        if member.cell.kind is POP or not member.cell.library.is_remoting:
+            scene.metaq("group", "update", member.group, "--start", "begin")
     scene.create_topic()
     servers.create_user()
     scene.forget_lost()

@@ -223,7 +223,8 @@ class Scene:
                 break
             except CALL_ERRORS as problem:
                 self.note(f"{member.cell.name} does not start: {problem}")
-                if attempt == START_ATTEMPTS - 1:
+                # A start that has timed out may still succeed, and would then take queues from a second client.
+                if attempt == START_ATTEMPTS - 1 or isinstance(problem, TimeoutError):
                     member.failure = f"it does not start: {problem}"
                     return
                 # A client that has failed may still hold its name.
