@@ -347,7 +347,7 @@ def parse_for_cases(words: list[str]) -> argparse.Namespace:
     parser = common_parser("tests/production/run", about)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(CASES)}")
-    add("--short", action="store_true", help=f"for CI: {' and '.join(SHORT)}; --clients 3 --spread 0 --hold 10")
+    add("--short", action="store_true", help=f"only {' and '.join(SHORT)}; --clients 3 --spread 0 --hold 10")
     add("--manual", action="store_true", help="the cases whose pauses the manual gives")
     add("--clients", type=count, default=6, metavar="N", help="producers, and consumers, of each library (default: 6)")
     add("--rate", type=rate, default=5, metavar="N", help="sends a second of each producer, at most (default: 5)")
