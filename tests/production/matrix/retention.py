@@ -81,11 +81,11 @@ def hung_listener(scene: Scene, servers: Single) -> None:
     """Each segment expires when it is closed. The members hang with fetched messages, and are killed."""
     filler = Filler(scene, servers)
     scene.begin(hangs=True)
-    finished = filler.close_segment()
+    # Retention works. Wait for that now, because Java's pull consumers commit nothing once they hang.
+    filler.await_deletion(filler.close_segment())
     scene.send([TAKEN, TAKEN, HUNG, TAKEN, HUNG, TAKEN], poison=False)
     scene.await_hanging()
     unfinished = filler.close_segment()
-    filler.await_deletion(finished)
     time.sleep(COMMIT_SECONDS)
     scene.kill_hanging()
     time.sleep(CLEANING_SECONDS)
