@@ -19,6 +19,8 @@ MOVE = PREPARE_HOST, EXCHANGE_CONTROLLERS, FORGET, DROP_HOST = steps(
 OFF_AND_ON = MANUAL, FAILOVER_OFF, FAILOVER_ON = steps(
     PAGE, "Turning failover off", "metaq broker manual", "echo", "sed"
 )
+# The page says to repeat `--add` until the new controller has caught up.
+ADD_ATTEMPTS = 5
 
 
 def switch_over(operator: Operator) -> None:
@@ -41,7 +43,13 @@ def move_a_node(operator: Operator) -> None:
 
     rows = json.loads(operator.metaq("cluster", "list", "--json"))
     old_ids = {row["broker"]: str(row["memberId"]) for row in rows if row["address"].startswith("c:")}
-    operator.follow(EXCHANGE_CONTROLLERS, "c")
+    for repeats in reversed(range(ADD_ATTEMPTS)):
+        try:
+            operator.follow(EXCHANGE_CONTROLLERS, "c")
+            break
+        except RuntimeError as problem:
+            if not repeats or "d:9876 has not caught up in time" not in str(problem):
+                raise
     operator.nodes = ["a", "b", "d"]
     for group in GROUPS:
         operator.follow(FORGET, GROUP=group, OLD_ID=old_ids[group])
